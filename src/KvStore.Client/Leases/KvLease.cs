@@ -56,7 +56,10 @@ public sealed class KvLease : IAsyncDisposable
         return lease.Id;
     }
 
-    /// <summary>Stops the renewal and revokes the lease, which deletes its keys.</summary>
+    /// <summary>
+    /// Stops the renewal and revokes the lease, which deletes its keys. If the lease is <see cref="Lost"/>, the
+    /// revocation takes at most a tenth of <see cref="KvClientOptions.Timeout"/>, and does not throw.
+    /// </summary>
     /// <exception cref="KvUnavailableException">The lease could not be revoked before the timeout. It expires after its
     /// TTL.</exception>
     public ValueTask DisposeAsync() => _term.DisposeAsync();

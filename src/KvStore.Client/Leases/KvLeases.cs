@@ -141,6 +141,23 @@ public sealed class KvLeases : IKvLeases
     internal Task RevokeIfThereAsync(KvLeaseId lease, CancellationToken cancellationToken = default) =>
         _calls.RevokeAsync(lease, cancellationToken);
 
+    /// <summary>
+    /// Tries to revoke a lost lease for a tenth of the timeout, and only logs a failure. An outage is the usual cause
+    /// of a loss, and must not delay the caller for another timeout.
+    /// </summary>
+    internal async Task RevokeBrieflyAsync(KvLeaseId lease)
+    {
+        using var limit = new CancellationTokenSource(_client.Options.Timeout / 10, _client.Options.TimeProvider);
+        try
+        {
+            await RevokeIfThereAsync(lease, limit.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is KvException or OperationCanceledException or ObjectDisposedException)
+        {
+            LeaseLogMessages.LostLeaseLeft(_client.Dispatcher.Log, lease, e.Message);
+        }
+    }
+
     /// <returns>The lease id, and the timestamp at which the successful request was sent.</returns>
     private async Task<(KvLeaseId Id, long Sent)> SendGrantAsync(TimeSpan timeToLive, KvLeaseOptions options,
         CancellationToken cancellationToken)

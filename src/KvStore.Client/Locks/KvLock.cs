@@ -49,7 +49,7 @@ public sealed class KvLock : IAsyncDisposable
     /// </summary>
     public TimeSpan SafeFor => _hold.Lease.SafeFor;
 
-    internal KvLeaseId Lease => _hold.Lease.Id;
+    internal KvLease Lease => _hold.Lease;
 
     /// <summary>Whether a release has finished, even if the cluster could not be reached.</summary>
     internal bool IsReleased => _isReleased;
@@ -103,22 +103,6 @@ public sealed class KvLock : IAsyncDisposable
     /// loss, or so that the disposal cannot replace another exception.
     /// </summary>
     public Task AbandonAsync() => Interlocked.Exchange(ref _released, 1) == 0 ? GiveUpLeaseAsync() : Task.CompletedTask;
-
-    /// <summary>
-    /// Releases a disposed or discarded lock before a retry, and throws if that fails. The cluster may still have the
-    /// lock's lost lease, and would then refuse the next attempt.
-    /// </summary>
-    internal Task ReleaseLostAsync(CancellationToken cancellationToken) => _hold.ReleaseAsync(Fence, cancellationToken);
-
-    /// <summary>
-    /// Disposes a lock that the application has never received, and revokes its lease even if it is lost. Unlike
-    /// <see cref="ReleaseLostAsync"/>, it does not throw if the cluster is unreachable.
-    /// </summary>
-    internal async Task DiscardAsync()
-    {
-        await AbandonAsync().ConfigureAwait(false);
-        await _hold.RevokeIfLostAsync(Fence).ConfigureAwait(false);
-    }
 
     private KvLeaseLostException Loss(Exception? inner = null) => new(
         $"lock '{Name}' was lost before its release, so another holder may have run at the same time. Check the work "

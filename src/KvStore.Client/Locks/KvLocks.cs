@@ -133,7 +133,6 @@ public sealed class KvLocks : IKvLocks
         var lease = await _client.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(name), cancellationToken)
             .ConfigureAwait(false);
         KvLock? held = null;
-        var isRevoked = false;
         try
         {
             using var until = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Lost);
@@ -158,11 +157,7 @@ public sealed class KvLocks : IKvLocks
         }
         finally
         {
-            if (held is null)
-            {
-                await GiveUpLeaseAsync(lease, name).ConfigureAwait(false);
-                if (!isRevoked) await RevokeIfLostAsync(lease, name).ConfigureAwait(false);
-            }
+            if (held is null) await GiveUpLeaseAsync(lease, name).ConfigureAwait(false);
         }
 
         async Task<(KvLock? Held, bool IsLost)> ReportLossAsync()
@@ -170,10 +165,7 @@ public sealed class KvLocks : IKvLocks
             // The cluster expires a lease later than this client does, so the lock could outlast a limited wait. If the
             // revocation fails, the call fails, because a retry would mistake its own lease for another holder.
             if (waitLeft() is not null)
-            {
                 await _client.Leases.RevokeIfThereAsync(lease.Id, cancellationToken).ConfigureAwait(false);
-                isRevoked = true;
-            }
 
             return (null, IsLost: true);
         }
@@ -186,10 +178,6 @@ public sealed class KvLocks : IKvLocks
     /// <summary>Revokes the lease, which also releases the lock or removes the caller from the lock's queue.</summary>
     internal Task GiveUpLeaseAsync(KvLease lease, string name) =>
         new RecipeEnvironment(_client).GiveUpLeaseAsync(lease, name);
-
-    /// <summary>Revokes a lost lease, or leaves it to expire if the cluster is unreachable.</summary>
-    internal Task RevokeIfLostAsync(KvLease lease, string name) => new RecipeEnvironment(_client)
-        .TryReleaseIfLostAsync(lease, name, limit => _client.Leases.RevokeIfThereAsync(lease.Id, limit));
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

@@ -85,12 +85,12 @@ public sealed class KvSemaphore
             // Releasing the gate and the other slots takes time, in which the permit can be lost.
             if (permit.SafeFor > TimeSpan.Zero) return permit;
 
-            await DiscardAsync(permit, discarded).ConfigureAwait(false);
+            await AbandonAsync(permit, discarded).ConfigureAwait(false);
 
             // If its short revocation has failed, a discarded lock stays held, and could outlast a limited wait.
             if (options.Wait is not null)
-                await Task.WhenAll(discarded.Select(held => held.ReleaseLostAsync(cancellationToken)))
-                    .ConfigureAwait(false);
+                await Task.WhenAll(discarded.Select(
+                    held => Connection.Leases.RevokeIfThereAsync(held.Lease, cancellationToken))).ConfigureAwait(false);
 
             if (attempt >= KvLocks.LossesMax && Left(options, started).Wait == TimeSpan.Zero)
                 throw KvLocks.TooManyLosses(permit.Name);
@@ -193,7 +193,7 @@ public sealed class KvSemaphore
         }
         finally
         {
-            await DiscardAsync(gate, discarded).ConfigureAwait(false);
+            await AbandonAsync(gate, discarded).ConfigureAwait(false);
         }
     }
 
@@ -222,14 +222,14 @@ public sealed class KvSemaphore
             if (!other.IsCompletedSuccessfully) continue;
 
             var surplus = await other.ConfigureAwait(false);
-            await DiscardAsync(surplus, discarded).ConfigureAwait(false);
+            await AbandonAsync(surplus, discarded).ConfigureAwait(false);
         }
         return await first.ConfigureAwait(false);
     }
 
-    private static Task DiscardAsync(KvLock held, List<KvLock> discarded)
+    private static Task AbandonAsync(KvLock held, List<KvLock> discarded)
     {
         discarded.Add(held);
-        return held.DiscardAsync();
+        return held.AbandonAsync();
     }
 }

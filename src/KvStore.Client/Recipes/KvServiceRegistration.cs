@@ -107,22 +107,21 @@ public sealed class KvServiceRegistration : IAsyncDisposable
     }
 
     /// <summary>
-    /// Writes the key with a live lease. The put detaches the key from any older lease, so the expiry of that lease no
-    /// longer deletes the key.
+    /// Writes the key with a live lease. A lost lease is revoked only after the put has detached the key from it, so
+    /// that the instance stays listed if the cluster still has that lease.
     /// </summary>
     private async Task PublishAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            if (_lease is null || _lease.Lost.IsCancellationRequested)
+            var previous = _lease;
+            if (previous is null || previous.Lost.IsCancellationRequested)
             {
-                var old = _lease;
+                var near = new KvLeaseOptions { NearKey = _key };
                 Volatile.Write(ref _lease,
-                    await _client.Leases.GrantAsync(_timeToLive,
-                        new KvLeaseOptions { NearKey = _key }, cancellationToken)
-                        .ConfigureAwait(false));
-                if (old is not null) await _environment.GiveUpLeaseAsync(old, _key).ConfigureAwait(false);
+                    await _client.Leases.GrantAsync(_timeToLive, near, cancellationToken).ConfigureAwait(false));
             }
+
             try
             {
                 await _client.PutAsync(_key, KvServiceInstance.ValueOf(_health, Address),
@@ -132,6 +131,11 @@ public sealed class KvServiceRegistration : IAsyncDisposable
             catch (KvLeaseNotFoundException)
             {
                 _lease!.End();
+            }
+            finally
+            {
+                if (previous is not null && previous != _lease)
+                    await _environment.GiveUpLeaseAsync(previous, _key).ConfigureAwait(false);
             }
         }
     }

@@ -63,6 +63,8 @@ public sealed class KvUniqueIds : IAsyncDisposable
     /// <see cref="_gate"/>.
     /// </summary>
     private KvLock? _held;
+    /// <summary>The lease of the previous worker number, which stays held if its revocation has failed.</summary>
+    private KvLeaseId _previousLease;
     private int _worker;
     private bool _disposed;
 
@@ -162,20 +164,25 @@ public sealed class KvUniqueIds : IAsyncDisposable
 
     private async Task TakeWorkerAsync(CancellationToken cancellationToken)
     {
-        await ReleaseLostWorkerAsync(cancellationToken).ConfigureAwait(false);
+        await ReleaseLockAsync().ConfigureAwait(false);
 
-        var locks = ClientConnection.Of(_client).Locks;
+        var connection = ClientConnection.Of(_client);
         var (others, first) = (_workers - 1, Ambient.Random.Next(_workers));
         for (var i = 0; i < _workers; i++)
         {
             // The generator's previous worker number is tried last.
             var worker = i == others ? _worker : (_worker + 1 + ((first + i) % others)) % _workers;
-            var number = await locks.DescribeAsync(NameOf(worker), 1, cancellationToken).ConfigureAwait(false);
-            if (number.Holder is not null) continue;
+            var name = NameOf(worker);
+            var number = await connection.Locks.DescribeAsync(name, 1, cancellationToken).ConfigureAwait(false);
+            var isOwn = number.Holder?.Lease == _previousLease;
+            if (isOwn)
+                await connection.Leases.RevokeIfThereAsync(_previousLease, cancellationToken).ConfigureAwait(false);
+            else if (number.Holder is not null) continue;
+
             // A number that was just lost or released becomes available once all groups reject the previous holder's
             // fencing token.
-            var wait = number.PendingGroups.Count > 0 ? RemovalWait : TimeSpan.Zero;
-            var held = await locks.ClaimAsync(NameOf(worker), _lockOptions, wait, cancellationToken)
+            var wait = isOwn || number.PendingGroups.Count > 0 ? RemovalWait : TimeSpan.Zero;
+            var held = await connection.Locks.ClaimAsync(name, _lockOptions, wait, cancellationToken)
                 .ConfigureAwait(false);
             if (held is null) continue;
 
@@ -191,36 +198,13 @@ public sealed class KvUniqueIds : IAsyncDisposable
         throw new KvResourceExhaustedException($"All {_workers} worker numbers of '{Name}' are in use.");
     }
 
-    /// <summary>
-    /// Releases the previous worker number. Disposal would leave it to a lost lease that the cluster may still have,
-    /// and no other number may be free.
-    /// </summary>
-    private async Task ReleaseLostWorkerAsync(CancellationToken cancellationToken)
-    {
-        if (_held is not { } lost) return;
-
-        await lost.AbandonAsync().ConfigureAwait(false);
-        try
-        {
-            await lost.ReleaseLostAsync(cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            // The next call repeats a release that was cancelled.
-            if (!cancellationToken.IsCancellationRequested) TakeHeld();
-        }
-    }
-
     private async Task ReleaseLockAsync()
     {
-        if (TakeHeld() is { } held) await held.DiscardAsync().ConfigureAwait(false);
-    }
+        if (_held is not { } held) return;
 
-    private KvLock? TakeHeld()
-    {
-        KvLock? held;
-        lock (_gate) (held, _held) = (_held, null);
-        return held;
+        lock (_gate) _held = null;
+        _previousLease = held.Lease.Id;
+        await held.AbandonAsync().ConfigureAwait(false);
     }
 
     private string NameOf(int worker) => string.Create(CultureInfo.InvariantCulture, $"ids/{Name}/{worker}");

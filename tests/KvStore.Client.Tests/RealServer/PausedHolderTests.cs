@@ -37,6 +37,38 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         from losses in Enumerable.Range(KvLocks.LossesMax, 8)
         select new object[] { isDecorated, losses };
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Disposal_tries_to_revoke_a_lost_lease_and_does_not_throw(bool failsToRevoke)
+    {
+        if (failsToRevoke) RefuseFirstRevocationOfEachLostLease();
+        _clock.ExpiresLeases = true;
+        await using var client = Connect(pausedAfter: null);
+        var lease = await client.Leases.GrantAsync(Long.TimeToLive);
+        await client.PutAsync(_name, "alive", new KvWriteOptions { Lease = lease });
+
+        _clock.Jump();
+        await lease.DisposeAsync();
+
+        Assert.Equal(failsToRevoke, await Root.GetAsync(_name) is not null);
+    }
+
+    [Fact]
+    public async Task An_instance_stays_listed_while_it_replaces_its_lost_lease()
+    {
+        _clock.ExpiresLeases = true;
+        await using var client = Connect(pausedAfter: null);
+        await using var registration = await new KvServiceRegistry(client, $"{_name}/")
+            .RegisterAsync("shop", "a", "address", timeToLive: Long.TimeToLive);
+        var before = await Root.ScanAsync(KvRange.Prefix($"{_name}/")).SingleAsync();
+
+        _clock.Jump();
+        await registration.SetHealthAsync(KvServiceHealth.NotServing);
+
+        var after = await Root.ScanAsync(KvRange.Prefix($"{_name}/")).SingleAsync();
+        Assert.NotEqual(before.Lease, after.Lease);
+        Assert.Equal(before.CreateRevision, after.CreateRevision);
+    }
+
     [Fact]
     public async Task A_lock_that_was_lost_is_acquired_again()
     {
@@ -87,10 +119,7 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         var others = new List<KvLock>();
         while (others.Count < permits) others.Add(await new KvSemaphore(Root, _name, permits).AcquireAsync(Long));
         _clock.ExpiresLeases = true;
-        _sending = request =>
-        {
-            if (request is LeaseRevokeRequest && _clock.HasPaused) throw Refusal();
-        };
+        RefuseFirstRevocationOfEachLostLease();
         await using var client = Connect(pausedAfter: typeof(LeaseRevokeRequest));
         var waiting = new KvSemaphore(client, _name, permits).AcquireAsync(Long with { Wait = Pause / 2 });
         foreach (var other in others)
@@ -351,9 +380,10 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         AssertHeld((await acquiring.WaitAsync(Patiently.Limit)).SafeFor);
     }
 
-    [Fact]
-    public async Task A_generator_gets_its_only_worker_number_back_after_a_pause()
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_generator_gets_its_only_worker_number_back_after_a_pause(bool failsToRevoke)
     {
+        if (failsToRevoke) RefuseFirstRevocationOfEachLostLease();
         _clock.ExpiresLeases = true;
         await using var client = Connect(pausedAfter: null);
         await using var ids = new KvUniqueIds(client, _name, workers: 1, Long);
@@ -422,6 +452,12 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
 
     /// <summary>An error that the client does not retry, so that a call fails without waiting for a timeout.</summary>
     private static RpcException Refusal() => new(new Status(StatusCode.PermissionDenied, "The call is refused."));
+
+    /// <summary>Makes the short revocation fail that the disposal of a lost lease sends.</summary>
+    private void RefuseFirstRevocationOfEachLostLease() => _sending = request =>
+    {
+        if (request is LeaseRevokeRequest && _clock.HasPaused && _sent.Count(request.Equals) == 1) throw Refusal();
+    };
 
     private void AssertHeld(TimeSpan safeFor) => Assert.Equal((true, true), (_clock.HasPaused, safeFor.Ticks > 0));
 

@@ -71,7 +71,13 @@ internal sealed class RenewedLease : ILeaseHandle
         }
         _keeper.Remove(this);
         await _timer.DisposeAsync().ConfigureAwait(false);
-        if (!Volatile.Read(ref _ended) && !_leases.IsClosed) await _leases.RevokeIfThereAsync(Id).ConfigureAwait(false);
+
+        // The cluster expires a lease later than this client does, so even a lost lease may still hold keys and locks.
+        if (!_leases.IsClosed)
+        {
+            var revocation = SafeFor > TimeSpan.Zero ? _leases.RevokeIfThereAsync(Id) : _leases.RevokeBrieflyAsync(Id);
+            await revocation.ConfigureAwait(false);
+        }
         _lost.Dispose();
     }
 

@@ -13,6 +13,4 @@ internal sealed class AcquiredLock(KvClient client, LockCalls calls, KvLease lea
         calls.ReleaseAsync(fence.Lock, fence.Token, cancellationToken);
 
     public Task GiveUpLeaseAsync(KvFence fence) => client.Locks.GiveUpLeaseAsync(lease, fence.Lock);
-
-    public Task RevokeIfLostAsync(KvFence fence) => client.Locks.RevokeIfLostAsync(lease, fence.Lock);
 }

@@ -20,6 +20,4 @@ internal sealed class FakeLock(CancellationToken lost, Action? released) : ILock
         released?.Invoke();
         return Task.CompletedTask;
     }
-
-    public Task RevokeIfLostAsync(KvFence fence) => Task.CompletedTask;
 }

@@ -18,7 +18,4 @@ internal interface ILockHandle
     /// Gives up the lease. The lock is released when the lease is revoked or expires, if it is still held then.
     /// </summary>
     Task GiveUpLeaseAsync(KvFence fence);
-
-    /// <summary>Revokes the lease if it is lost, which <see cref="GiveUpLeaseAsync"/> does not do.</summary>
-    Task RevokeIfLostAsync(KvFence fence);
 }

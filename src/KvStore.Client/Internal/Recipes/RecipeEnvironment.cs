@@ -53,24 +53,4 @@ internal sealed class RecipeEnvironment(IKvClient client)
             Internal.Log.LeaseLeft(Log, name, e.Message);
         }
     }
-
-    /// <summary>
-    /// Runs <paramref name="release"/> if the lease is lost, because disposal then sends nothing although the cluster
-    /// may still have the lease. The attempt is short and a failure is only logged, because an outage is the usual
-    /// cause of a loss, and must not delay the caller for another timeout.
-    /// </summary>
-    public async Task TryReleaseIfLostAsync(KvLease lease, string name, Func<CancellationToken, Task> release)
-    {
-        if (!lease.HasEnded) return;
-
-        using var limit = new CancellationTokenSource((Connection?.Options ?? Defaults).Timeout / 10, Time);
-        try
-        {
-            await release(limit.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is KvException or OperationCanceledException or ObjectDisposedException)
-        {
-            Internal.Log.LeaseLeft(Log, name, e.Message);
-        }
-    }
 }

@@ -169,8 +169,7 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
                 return false;
             }
 
-            var lost = await ClaimForWaitingAsync(candidates).ConfigureAwait(false);
-            if (lost.Count > 0) CountLoss(candidates[0].LockName);
+            await ClaimForWaitingAsync(candidates).ConfigureAwait(false);
         }
         return true;
     }
@@ -186,19 +185,21 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         }
     }
 
-    /// <inheritdoc cref="ClaimAsync"/>
-    private async Task<List<JobLock>> ClaimForWaitingAsync(List<JobCandidate> candidates)
+    private async Task ClaimForWaitingAsync(List<JobCandidate> candidates)
     {
         var starting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _starting = starting.Task;
         try
         {
             // A caller that was cancelled before the assignment above does not wait, so lock nothing for it.
-            if (Waiting().Count == 0) return [];
+            if (Waiting().Count == 0) return;
 
-            var lost = await ClaimAsync(candidates).ConfigureAwait(false);
-            await Task.WhenAll(lost.Select(held => held.ReleaseLostAsync())).ConfigureAwait(false);
-            return lost;
+            var results = await _locks.TryAcquireAsync(candidates.ConvertAll(job => job.LockName))
+                .ConfigureAwait(false);
+            var lost = await DeliverAsync(candidates, results).ConfigureAwait(false);
+            await Task.WhenAll(lost.Select(_locks.FreeForRetryAsync)).ConfigureAwait(false);
+
+            if (lost.Count > 0 || results.Any(result => result.IsLost)) CountLoss(candidates[0].LockName);
         }
         finally
         {
@@ -207,14 +208,14 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
     }
 
     /// <returns>The locks that were lost before their jobs could be delivered.</returns>
-    private async Task<List<JobLock>> ClaimAsync(List<JobCandidate> candidates)
+    private async Task<List<JobLock>> DeliverAsync(List<JobCandidate> candidates, JobClaim[] results)
     {
-        var locks = await _locks.TryAcquireAsync(candidates.ConvertAll(job => job.LockName)).ConfigureAwait(false);
         List<(JobCandidate Candidate, JobLock Lock)> claims = [];
         var hasLostRace = false;
-        foreach (var (candidate, held) in candidates.Zip(locks))
+        foreach (var (candidate, (held, isLost)) in candidates.Zip(results))
         {
             if (held is not null) claims.Add((candidate, held));
+            else if (isLost) _search.Retry(candidate);
             else hasLostRace |= !candidate.IsStarted;
         }
         if (hasLostRace) _search.LostRace();
@@ -232,7 +233,7 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         }
         finally
         {
-            await Task.WhenAll(unused.Select(held => held.DiscardAsync(
+            await Task.WhenAll(unused.Select(held => held.ReleaseAsync(
                 held.SafeFor == TimeSpan.Zero ? JobReleaseReason.Returned : JobReleaseReason.Kept)))
                 .ConfigureAwait(false);
         }

@@ -1,6 +1,4 @@
-using KvStore.Client.Internal.Locks;
 using KvStore.Client.Leases;
-using KvStore.Client.Locks;
 
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
@@ -14,58 +12,17 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// and is called "uncounted". An earlier worker could not detect such an attempt, so it is allowed only for a job that
 /// has never been started.</para>
 /// </remarks>
-internal sealed class JobLock
+internal sealed class JobLock(KvFence fence, KvLease lease, Func<JobReleaseReason, Task> release)
 {
-    private readonly KvFence _fence;
-    private readonly Func<CancellationToken> _lost;
-    private readonly Func<TimeSpan> _safeFor;
-    private readonly Func<JobReleaseReason, Task> _release;
-    private readonly Func<Task> _releaseLost;
-    private readonly Func<Task> _tryReleaseIfLost;
     private volatile bool _isFenceShared;
     private int _isReleased;
 
-    public JobLock(KvLock held)
-    {
-        _fence = held.Fence;
-        Lease = held.Lease;
-        _lost = () => held.Lost;
-        _safeFor = () => held.SafeFor;
-        _release = _ => held.AbandonAsync();
-        _releaseLost = () => held.ReleaseLostAsync(CancellationToken.None);
-        _tryReleaseIfLost = held.DiscardAsync;
-    }
+    /// <summary>The lock's name in the cluster.</summary>
+    public string Name => fence.Lock;
 
-    public JobLock(KvFence fence, KvLease lease, LockCalls calls, RecipeEnvironment environment,
-        Func<JobReleaseReason, Task> release)
-    {
-        _fence = fence;
-        Lease = lease.Id;
-        _lost = () => lease.Lost;
-        _safeFor = () => lease.SafeFor;
-        _release = release;
+    public ulong Token => fence.Token;
 
-        // The shared lease is not revoked, because other workers may not have noticed its loss yet.
-        _releaseLost = () => calls.ReleaseAsync(fence.Lock, fence.Token, CancellationToken.None);
-        _tryReleaseIfLost = () => environment.TryReleaseIfLostAsync(lease, fence.Lock,
-            limit => calls.ReleaseAsync(fence.Lock, fence.Token, limit));
-    }
-
-    private JobLock()
-    {
-        _lost = () => new(canceled: true);
-        _safeFor = () => TimeSpan.Zero;
-        _release = _ => Task.CompletedTask;
-        _releaseLost = () => Task.CompletedTask;
-        _tryReleaseIfLost = () => Task.CompletedTask;
-    }
-
-    /// <summary>Returns a lock that was lost during its acquisition. It has no token, and needs no release.</summary>
-    public static JobLock AlreadyLost() => new();
-
-    public ulong Token => _fence.Token;
-
-    public KvLeaseId Lease { get; }
+    public KvLeaseId Lease => lease.Id;
 
     /// <summary>
     /// Whether the attempt runs without a record of its start, because the cluster had no space for it.
@@ -78,9 +35,9 @@ internal sealed class JobLock
     /// <summary>The application's last call to complete or fail the attempt, or null if it has made none.</summary>
     public Task? Ending { get; private set; }
 
-    public CancellationToken Lost => _lost();
+    public CancellationToken Lost => lease.Lost;
 
-    public TimeSpan SafeFor => IsReleased ? TimeSpan.Zero : _safeFor();
+    public TimeSpan SafeFor => IsReleased ? TimeSpan.Zero : lease.SafeFor;
 
     public bool IsReleased => Volatile.Read(ref _isReleased) != 0;
 
@@ -90,7 +47,7 @@ internal sealed class JobLock
     /// is still held. Second, the application has obtained the fence for its own writes. The Raft group that stores the
     /// job then probably knows the fencing token already, so checking the token costs little.
     /// </summary>
-    public KvFence? CommitFence => _isFenceShared || SafeFor == TimeSpan.Zero ? _fence : null;
+    public KvFence? CommitFence => _isFenceShared || SafeFor == TimeSpan.Zero ? fence : null;
 
     /// <summary>
     /// Returns the fence for the application's own writes. Normally, the lock of a deleted job may stay held until its
@@ -99,7 +56,7 @@ internal sealed class JobLock
     public KvFence ShareFence()
     {
         _isFenceShared = true;
-        return _fence;
+        return fence;
     }
 
     /// <summary>
@@ -120,25 +77,12 @@ internal sealed class JobLock
     {
         if (IsReleased)
             throw new KvFencedException(
-                $"lock '{_fence.Lock}': the attempt has already ended and released the job; nothing changed");
+                $"lock '{fence.Lock}': the attempt has already ended and released the job; nothing changed");
     }
 
     /// <summary>
     /// Releases the lock on the first call. If the cluster is unreachable, the lock is released when its lease expires.
     /// </summary>
     public Task ReleaseAsync(JobReleaseReason end) => Interlocked.Exchange(ref _isReleased, 1) != 0 ? Task.CompletedTask
-        : _release(end == JobReleaseReason.Deleted && _isFenceShared ? JobReleaseReason.Kept : end);
-
-    /// <summary>
-    /// Releases a lock that no worker has received. If its lease is lost, the release is a short attempt whose failure
-    /// is only logged, so a retry also needs <see cref="ReleaseLostAsync"/>.
-    /// </summary>
-    public async Task DiscardAsync(JobReleaseReason end)
-    {
-        await ReleaseAsync(end).ConfigureAwait(false);
-        await _tryReleaseIfLost().ConfigureAwait(false);
-    }
-
-    /// <inheritdoc cref="KvLock.ReleaseLostAsync"/>
-    public Task ReleaseLostAsync() => _releaseLost();
+        : release(end == JobReleaseReason.Deleted && _isFenceShared ? JobReleaseReason.Kept : end);
 }

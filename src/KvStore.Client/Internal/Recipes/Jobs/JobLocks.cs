@@ -46,8 +46,8 @@ internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions o
 
     /// <param name="names">Distinct lock names for which <see cref="Holds"/> is false. A name that is already held must
     /// not be passed, because the cluster would grant the lock a second time to the same lease.</param>
-    /// <returns>For each name, the lock, which may already be lost, or null if another lease holds it.</returns>
-    public async Task<JobLock?[]> TryAcquireAsync(IReadOnlyList<string> names)
+    /// <returns>The result for each name.</returns>
+    public async Task<JobClaim[]> TryAcquireAsync(IReadOnlyList<string> names)
     {
         // The keyspace is read after the jobs were found. If it is replaced later, starting those jobs fails.
         var keyspace = await LockKeyspace.ReadAsync(client, CancellationToken.None).ConfigureAwait(false);
@@ -73,6 +73,13 @@ internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions o
             }
         }
     }
+
+    /// <summary>
+    /// Releases a lost lock before a retry, and throws if that fails. Its lease is not revoked while other workers use
+    /// it, because they may not have noticed the loss yet.
+    /// </summary>
+    public Task FreeForRetryAsync(JobLock lost) =>
+        new LockCalls(client).ReleaseAsync(lost.Name, lost.Token, CancellationToken.None);
 
     /// <summary>Renews the leases now, and returns whether one of them turned out to be revoked.</summary>
     public async Task<bool> FindRevokedAsync()
@@ -101,22 +108,23 @@ internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions o
     /// </summary>
     public void Rotate()
     {
-        List<SharedLease> leases;
+        List<SharedLease> unused;
         List<(SharedLease Shared, string Name)> overdue;
         lock (_gate)
         {
-            leases = [.. _leases];
-            overdue = [.. leases.Where(shared => shared != _open && shared.Held.Count > 0 && !shared.IsReleasing)
+            unused = _leases.FindAll(shared => shared.Held.Count == 0);
+            _leases.RemoveAll(unused.Contains);
+            overdue = [.. _leases.Where(shared => shared != _open && !shared.IsReleasing)
                 .SelectMany(shared => shared.Lingering.Keys.Select(name => (shared, name)))];
             foreach (var (shared, _) in overdue) shared.IsReleasing = true;
             _open = null;
         }
-        foreach (var shared in leases) RevokeIfUnused(shared);
+        foreach (var shared in unused) _ = _environment.GiveUpLeaseAsync(shared.Lease, shared.FirstName);
         foreach (var locks in overdue.GroupBy(each => each.Shared, each => each.Name))
             _ = ReleaseOverdueAsync(locks.Key, locks);
     }
 
-    private static async Task<JobLock?[]> AllOrNoneAsync(Task<JobLock?>[] acquisitions)
+    private static async Task<JobClaim[]> AllOrNoneAsync(Task<JobClaim>[] acquisitions)
     {
         try
         {
@@ -124,20 +132,20 @@ internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions o
         }
         catch
         {
-            await Task.WhenAll(acquisitions.Where(each => each.IsCompletedSuccessfully).Select(each => each.Result)
-                .OfType<JobLock>().Select(held => held.DiscardAsync(JobReleaseReason.Kept))).ConfigureAwait(false);
+            var acquired = acquisitions.Where(each => each.IsCompletedSuccessfully).Select(each => each.Result.Lock)
+                .OfType<JobLock>();
+            await Task.WhenAll(acquired.Select(held => held.ReleaseAsync(JobReleaseReason.Kept))).ConfigureAwait(false);
             throw;
         }
     }
 
     /// <summary>Does not retry a lost lock, because only the dispatcher knows whether a worker still waits.</summary>
-    private async Task<JobLock?> AcquireUnrenewedAsync(LockNamespace scope, string name)
+    private async Task<JobClaim> AcquireUnrenewedAsync(LockNamespace scope, string name)
     {
         var (held, isLost) = await client.Locks.ClaimOnceAsync(name, () => new(scope.FullName(name)), options,
             () => TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
 
-        if (isLost) return JobLock.AlreadyLost();
-        return held is null ? null : new JobLock(held);
+        return new(held is null ? null : new JobLock(held.Fence, held.Lease, _ => held.AbandonAsync()), isLost);
     }
 
     /// <summary>
@@ -163,7 +171,7 @@ internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions o
         }
     }
 
-    private async Task<JobLock?> AcquireAsync(SharedLease shared, string name)
+    private async Task<JobClaim> AcquireAsync(SharedLease shared, string name)
     {
         var token = 0ul;
         try
@@ -173,9 +181,10 @@ internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions o
             if (previous is not null) await ReleaseLingeringAsync(previous, name).ConfigureAwait(false);
             token = await shared.Calls.AcquireAsync(shared.FullName(name), shared.Lease.Id, options.Value,
                 TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
-            return token == 0 ? null
-                : new JobLock(new KvFence(shared.FullName(name), token), shared.Lease, shared.Calls, _environment,
-                    end => ReleaseAsync(shared, name, token, end));
+            if (token == 0) return new(Lock: null);
+
+            var fence = new KvFence(shared.FullName(name), token);
+            return new(new JobLock(fence, shared.Lease, end => ReleaseAsync(shared, name, token, end)));
         }
         catch
         {
@@ -186,7 +195,7 @@ internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions o
         }
         finally
         {
-            if (token == 0) Forget(shared, name);
+            if (token == 0) _ = ForgetAsync(shared, name);
         }
     }
 
@@ -197,7 +206,13 @@ internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions o
         // If the release fails, stop acquiring locks under this lease. The failed request may still be in flight, and
         // if the lease acquired the same lock again, that request could release it.
         if (!lingers && !await TryReleaseLingeringAsync(shared, name).ConfigureAwait(false)) Close(shared);
-        Forget(shared, name);
+
+        // The locks of a lost lease are released by its revocation, which must finish before the client is disposed.
+        var isLost = shared.Lease.HasEnded;
+        if (isLost) Close(shared);
+        var revocation = ForgetAsync(shared, name);
+        if (isLost) await revocation.ConfigureAwait(false);
+
         if (end != JobReleaseReason.Deleted) released(end);
     }
 
@@ -242,19 +257,15 @@ internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions o
         }
     }
 
-    private void Forget(SharedLease shared, string name)
-    {
-        lock (_gate) shared.Held.Remove(name);
-        RevokeIfUnused(shared);
-    }
-
-    private void RevokeIfUnused(SharedLease shared)
+    /// <summary>Forgets a lock at once, and then revokes its lease if that is retired and has no other lock.</summary>
+    private Task ForgetAsync(SharedLease shared, string name)
     {
         lock (_gate)
         {
-            if (shared == _open || shared.Held.Count > 0 || !_leases.Remove(shared)) return;
+            shared.Held.Remove(name);
+            if (shared == _open || shared.Held.Count > 0 || !_leases.Remove(shared)) return Task.CompletedTask;
         }
-        _ = _environment.GiveUpLeaseAsync(shared.Lease, shared.FirstName);
+        return _environment.GiveUpLeaseAsync(shared.Lease, shared.FirstName);
     }
 
     /// <summary>A lease and its locks. The lock of the enclosing class guards the mutable members.</summary>
