@@ -1,8 +1,6 @@
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Locks;
-using KvStore.Client.Internal.Recipes;
-using KvStore.Client.Leases;
 
 namespace KvStore.Client.Locks;
 
@@ -13,9 +11,6 @@ namespace KvStore.Client.Locks;
 /// </summary>
 public sealed class KvLocks : IKvLocks
 {
-    /// <summary>Stops the retries of a caller whose calls take longer than its TTL, once its wait is over.</summary>
-    internal const int LossesMax = 3;
-
     private readonly KvClient _client;
     private readonly LockCalls _calls;
 
@@ -104,80 +99,10 @@ public sealed class KvLocks : IKvLocks
     }
 
     /// <summary>Returns a lock whose name and lease were still valid after it was granted, or null.</summary>
-    internal async Task<KvLock?> ClaimAsync(string relativeName, KvLockOptions options, TimeSpan? wait,
+    internal Task<KvLock?> ClaimAsync(string name, KvLockOptions options, TimeSpan? wait,
         CancellationToken cancellationToken)
     {
-        var started = _client.Options.TimeProvider.GetTimestamp();
-        for (var attempt = 1; ; attempt++)
-        {
-            var (held, isLost) = await ClaimOnceAsync(relativeName,
-                () => _client.FullLockNameAsync(relativeName, cancellationToken), options, Left, cancellationToken)
-                .ConfigureAwait(false);
-            if (!isLost) return held;
-            if (attempt >= LossesMax && Left() == TimeSpan.Zero) throw TooManyLosses(relativeName);
-        }
-
-        TimeSpan? Left() => wait is { } whole
-            ? Max(whole - _client.Options.TimeProvider.GetElapsedTime(started), TimeSpan.Zero)
-            : null;
+        var acquisition = new LockAcquisition(_client, name, options, wait, cancellationToken);
+        return acquisition.RunAsync(acquisition.ClaimAsync);
     }
-
-    /// <summary>Tries to acquire a lock with one new lease.</summary>
-    /// <returns>The lock, or else whether its name or lease has become invalid meanwhile.</returns>
-    internal async Task<(KvLock? Held, bool IsLost)> ClaimOnceAsync(string relativeName,
-        Func<ValueTask<string>> readFullName, KvLockOptions options, Func<TimeSpan?> waitLeft,
-        CancellationToken cancellationToken)
-    {
-        var name = await readFullName().ConfigureAwait(false);
-        LockCalls.Check(name, options.Value);
-        var lease = await _client.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(name), cancellationToken)
-            .ConfigureAwait(false);
-        KvLock? held = null;
-        try
-        {
-            using var until = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lease.Lost);
-            var token =
-                await _calls.AcquireAsync(name, lease.Id, options.Value, waitLeft(), until.Token).ConfigureAwait(false);
-            if (token == 0) return (null, IsLost: false);
-            // During the wait, the keyspace may have been created again with another lock scope. If the process was
-            // paused, the next waiter may already hold the lock.
-            if (await readFullName().ConfigureAwait(false) != name || lease.SafeFor == TimeSpan.Zero)
-                return await ReportLossAsync().ConfigureAwait(false);
-            if (options.Renewal == KvLockRenewal.None) lease.StopRenewal();
-            held = new KvLock(new AcquiredLock(_client, _calls, lease), relativeName, new KvFence(name, token));
-            return (held, IsLost: false);
-        }
-        catch (Exception e) when (e is KvLeaseNotFoundException or OperationCanceledException
-            && !cancellationToken.IsCancellationRequested)
-        {
-            // The lease expired while the caller was waiting in the lock's queue, for example because the cluster was
-            // unreachable. A retry uses a new lease and joins the end of the queue.
-            Log.LeaseLeft(_client.Dispatcher.Log, name, e.Message);
-            return await ReportLossAsync().ConfigureAwait(false);
-        }
-        finally
-        {
-            if (held is null) await GiveUpLeaseAsync(lease, name).ConfigureAwait(false);
-        }
-
-        async Task<(KvLock? Held, bool IsLost)> ReportLossAsync()
-        {
-            // The cluster expires a lease later than this client does, so the lock could outlast a limited wait. If the
-            // revocation fails, the call fails, because a retry would mistake its own lease for another holder.
-            if (waitLeft() is not null)
-                await _client.Leases.RevokeIfThereAsync(lease.Id, cancellationToken).ConfigureAwait(false);
-
-            return (null, IsLost: true);
-        }
-    }
-
-    internal static KvTimeoutException TooManyLosses(string name) => new(
-        $"acquire lock '{name}': its lease expired {LossesMax} times before the lock could be returned, because the "
-        + "cluster or this process is too slow. Use a longer TTL.");
-
-    /// <summary>Revokes the lease, which also releases the lock or removes the caller from the lock's queue.</summary>
-    internal Task GiveUpLeaseAsync(KvLease lease, string name) =>
-        new RecipeEnvironment(_client).GiveUpLeaseAsync(lease, name);
-
-    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

@@ -1,3 +1,4 @@
+using KvStore.Client.Internal.Locks;
 using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Locks;
 
@@ -92,8 +93,8 @@ public sealed class KvSemaphore
                 await Task.WhenAll(discarded.Select(
                     held => Connection.Leases.RevokeIfThereAsync(held.Lease, cancellationToken))).ConfigureAwait(false);
 
-            if (attempt >= KvLocks.LossesMax && Left(options, started).Wait == TimeSpan.Zero)
-                throw KvLocks.TooManyLosses(permit.Name);
+            if (attempt >= LockAcquisition.LossesMax && Left(options, started).Wait == TimeSpan.Zero)
+                throw LockAcquisition.TooManyLosses(permit.Name);
         }
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using KvStore.Client.Internal.Leases;
+using KvStore.Client.Internal.Locks;
 using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using KvStore.Protocol.V1;
@@ -34,7 +35,7 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
 
     public static IEnumerable<object[]> RepeatedLosses =>
         from isDecorated in new[] { false, true }
-        from losses in Enumerable.Range(KvLocks.LossesMax, 8)
+        from losses in Enumerable.Range(LockAcquisition.LossesMax, 8)
         select new object[] { isDecorated, losses };
 
     [Theory, InlineData(false), InlineData(true)]
@@ -242,7 +243,7 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
 
         await Assert.ThrowsAsync<KvTimeoutException>(
             () => new KvWorkQueue(Decorator.Of<IKvClient>(client), _name).TryTakeAsync(Long));
-        Assert.Equal(KvLocks.LossesMax, _clock.Pauses);
+        Assert.Equal(LockAcquisition.LossesMax, _clock.Pauses);
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -256,7 +257,7 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
         await Assert.ThrowsAsync<KvTimeoutException>(async () => await ids.NextAsync());
     }
 
-    [Theory, InlineData(1), InlineData(KvLocks.LossesMax - 1)]
+    [Theory, InlineData(1), InlineData(LockAcquisition.LossesMax - 1)]
     public async Task A_generator_tries_again_after_losses_through_a_decorator(int losses)
     {
         _clock.PausesMax = losses;

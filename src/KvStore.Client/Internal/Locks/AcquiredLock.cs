@@ -1,3 +1,4 @@
+using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Leases;
 
 namespace KvStore.Client.Internal.Locks;
@@ -12,5 +13,5 @@ internal sealed class AcquiredLock(KvClient client, LockCalls calls, KvLease lea
     public Task ReleaseAsync(KvFence fence, CancellationToken cancellationToken) =>
         calls.ReleaseAsync(fence.Lock, fence.Token, cancellationToken);
 
-    public Task GiveUpLeaseAsync(KvFence fence) => client.Locks.GiveUpLeaseAsync(lease, fence.Lock);
+    public Task GiveUpLeaseAsync(KvFence fence) => new RecipeEnvironment(client).GiveUpLeaseAsync(lease, fence.Lock);
 }

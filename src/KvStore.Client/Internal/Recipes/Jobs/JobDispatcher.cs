@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using KvStore.Client.Internal.Locks;
 using KvStore.Client.Locks;
 
 namespace KvStore.Client.Internal.Recipes.Jobs;
@@ -180,8 +181,8 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
         foreach (var request in Waiting())
         {
             request.Losses++;
-            if (request.Losses >= KvLocks.LossesMax && request.TimeLeft <= TimeSpan.Zero)
-                request.TrySetException(KvLocks.TooManyLosses(lockName));
+            if (request.Losses >= LockAcquisition.LossesMax && request.TimeLeft <= TimeSpan.Zero)
+                request.TrySetException(LockAcquisition.TooManyLosses(lockName));
         }
     }
 

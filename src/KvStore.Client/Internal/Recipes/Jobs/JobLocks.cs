@@ -142,8 +142,11 @@ internal sealed class JobLocks(KvClient client, string scopeKey, KvLockOptions o
     /// <summary>Does not retry a lost lock, because only the dispatcher knows whether a worker still waits.</summary>
     private async Task<JobClaim> AcquireUnrenewedAsync(LockNamespace scope, string name)
     {
-        var (held, isLost) = await client.Locks.ClaimOnceAsync(name, () => new(scope.FullName(name)), options,
-            () => TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
+        var acquisition = new LockAcquisition(client, name, options, wait: TimeSpan.Zero, CancellationToken.None)
+        {
+            FixedNames = scope,
+        };
+        var (held, isLost) = await acquisition.RunOnceAsync(acquisition.ClaimAsync).ConfigureAwait(false);
 
         return new(held is null ? null : new JobLock(held.Fence, held.Lease, _ => held.AbandonAsync()), isLost);
     }
