@@ -1,5 +1,7 @@
+using KvStore.Client.Internal;
 using KvStore.Client.Internal.Locks;
 using KvStore.Client.Internal.Recipes;
+using KvStore.Client.Leases;
 using KvStore.Client.Locks;
 
 namespace KvStore.Client.Recipes;
@@ -17,7 +19,7 @@ namespace KvStore.Client.Recipes;
 /// </para>
 /// <para>
 /// All clients must use the same number of permits. Otherwise the greatest number applies. The first waiter holds one
-/// claim and one lease per slot.
+/// claim per slot, all under the lease with which it has waited.
 /// </para>
 /// </remarks>
 /// <example>
@@ -34,7 +36,6 @@ public sealed class KvSemaphore
     public const int PermitsMax = 100;
 
     private readonly IKvClient _client;
-    private readonly TimeProvider _time;
     private readonly SemaphoreSlotHints _hints;
     private readonly WaiterCount _waiters;
 
@@ -50,10 +51,11 @@ public sealed class KvSemaphore
         if (permits is < 1 or > PermitsMax)
             throw new KvInvalidArgumentException(
                 $"The number of permits is {permits}; it must be from 1 to {PermitsMax}.");
-        (_client, _time, Name, Permits) = (client, new RecipeEnvironment(client).Time,
-            RecipeNames.Part(name, "semaphore name"), permits);
+        _client = client;
+        Name = RecipeNames.Part(name, "semaphore name");
+        Permits = permits;
         _hints = new SemaphoreSlotHints(permits);
-        _waiters = new WaiterCount(client, GateName, _time);
+        _waiters = new WaiterCount(client, GateName);
     }
 
     /// <summary>The semaphore's name.</summary>
@@ -75,27 +77,11 @@ public sealed class KvSemaphore
     public async Task<KvLock> AcquireAsync(KvLockOptions? options = null, CancellationToken cancellationToken = default)
     {
         options ??= new();
-        var started = _time.GetTimestamp();
-        if (await HasSparePermitAsync(cancellationToken).ConfigureAwait(false)
-            && await TryBeforeWaitingAsync(options, started, cancellationToken).ConfigureAwait(false) is { } permit)
-            return permit;
-        for (var attempt = 1; ; attempt++)
-        {
-            List<KvLock> discarded = [];
-            permit = await WaitInQueueAsync(options, started, discarded, cancellationToken).ConfigureAwait(false);
-            // Releasing the gate and the other slots takes time, in which the permit can be lost.
-            if (permit.SafeFor > TimeSpan.Zero) return permit;
-
-            await AbandonAsync(permit, discarded).ConfigureAwait(false);
-
-            // If its short revocation has failed, a discarded lock stays held, and could outlast a limited wait.
-            if (options.Wait is not null)
-                await Task.WhenAll(discarded.Select(
-                    held => Connection.Leases.RevokeIfThereAsync(held.Lease, cancellationToken))).ConfigureAwait(false);
-
-            if (attempt >= LockAcquisition.LossesMax && Left(options, started).Wait == TimeSpan.Zero)
-                throw LockAcquisition.TooManyLosses(permit.Name);
-        }
+        var acquisition = new LockAcquisition(Connection, GateName, options, options.Wait, cancellationToken);
+        return await acquisition.RunAsync(() => WaitForPermitAsync(acquisition, cancellationToken))
+            .ConfigureAwait(false)
+            ?? throw new KvTimeoutException($"acquire a permit of semaphore '{Name}': none became available within "
+                + FailureTranslation.Seconds(options.Wait ?? default));
     }
 
     /// <summary>Takes a permit if one is available, without waiting.</summary>
@@ -106,23 +92,10 @@ public sealed class KvSemaphore
     public async Task<KvLock?> TryAcquireAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        var tried = new bool[Permits];
-        KvLock? permit = null;
-        for (var i = 0; i < Permits && permit is null; i++)
-        {
-            var (slot, wasReleased) = _hints.Pick(tried);
-            try
-            {
-                if (wasReleased || await IsFreeAsync(slot, cancellationToken).ConfigureAwait(false))
-                    permit = await Connection.Locks.TryAcquireAsync(SlotName(slot), options, cancellationToken)
-                        .ConfigureAwait(false);
-            }
-            finally
-            {
-                _hints.Tried(slot, permit);
-            }
-        }
-        return permit;
+        var acquisition =
+            new LockAcquisition(Connection, GateName, options ?? new(), wait: TimeSpan.Zero, cancellationToken);
+        return await acquisition.RunAsync(() => TryFreeSlotsAsync(acquisition, cancellationToken))
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -158,79 +131,68 @@ public sealed class KvSemaphore
             && Permits - await CountHeldAsync(cancellationToken).ConfigureAwait(false) > waiters);
     }
 
-    private KvLockOptions Left(KvLockOptions options, long started)
+    private async Task<KvLock?> WaitForPermitAsync(LockAcquisition acquisition, CancellationToken cancellationToken)
     {
-        if (options.Wait is not { } whole) return options;
-        var left = whole - _time.GetElapsedTime(started);
-        return options with { Wait = left > TimeSpan.Zero ? left : TimeSpan.Zero };
+        if (await HasSparePermitAsync(cancellationToken).ConfigureAwait(false)
+            && await TryFreeSlotsAsync(acquisition, cancellationToken).ConfigureAwait(false) is { } spare)
+            return spare;
+
+        // Waiters queue on one extra lock, the gate, and only the gate's holder waits for the slots' locks. The gate
+        // affects only the order of the waiters, and never the number of permits.
+        var waiting = await acquisition.GrantAsync(GateName).ConfigureAwait(false);
+        var gate = await acquisition.ClaimAsync(waiting, GateName, cancellationToken).ConfigureAwait(false);
+        if (gate is null) return null;
+        if (await TryFreeSlotsAsync(acquisition, cancellationToken).ConfigureAwait(false) is { } free) return free;
+
+        // The permit's own lease is granted before the wait, which shortens the time for which its slot is unused.
+        var holding = await acquisition.GrantAsync(GateName).ConfigureAwait(false);
+        var (slot, granted) = await WaitForAnySlotAsync(acquisition, waiting, cancellationToken).ConfigureAwait(false);
+        if (granted is null) return null;
+
+        var permit = await acquisition.HandOverAsync(granted, holding).ConfigureAwait(false);
+        if (permit is not null) _hints.Granted(slot, permit);
+        return permit;
     }
 
-    private async Task<KvLock?> TryBeforeWaitingAsync(KvLockOptions options, long started,
-        CancellationToken cancellationToken)
+    private async Task<KvLock?> TryFreeSlotsAsync(LockAcquisition acquisition, CancellationToken cancellationToken)
     {
-        try
+        var tried = new bool[Permits];
+        KvLock? permit = null;
+        for (var i = 0; i < Permits && permit is null; i++)
         {
-            return await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false);
+            var (slot, wasReleased) = _hints.Pick(tried);
+            try
+            {
+                if (wasReleased || await IsFreeAsync(slot, cancellationToken).ConfigureAwait(false))
+                    permit = await acquisition.TryClaimAsync(SlotName(slot)).ConfigureAwait(false);
+            }
+            finally
+            {
+                _hints.Tried(slot, permit);
+            }
         }
-        catch (KvTimeoutException) when (Left(options, started).Wait != TimeSpan.Zero)
-        {
-            // The leases kept expiring, but the caller has time for further attempts.
-            return null;
-        }
+        return permit;
     }
 
-    /// <summary>Waits for a permit. Adds the gate and surplus permits to <paramref name="discarded"/>.</summary>
-    private async Task<KvLock> WaitInQueueAsync(KvLockOptions options, long started, List<KvLock> discarded,
-        CancellationToken cancellationToken)
-    {
-        // Waiters queue on one extra lock, the gate, and only the gate's holder waits for the slots' locks. If a waiter
-        // loses the gate lock, only the order of the waiters is affected, and never the number of permits.
-        var gate =
-            await Connection.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
-        try
-        {
-            return await TryBeforeWaitingAsync(options, started, cancellationToken).ConfigureAwait(false)
-                ?? await FirstAsync(Left(options, started), discarded, cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            await AbandonAsync(gate, discarded).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>Waits for the locks of all slots, and keeps the first lock that is granted.</summary>
-    private async Task<KvLock> FirstAsync(KvLockOptions options, List<KvLock> discarded,
+    /// <summary>Claims all slots, and returns the first that is granted. The claims end with the lease.</summary>
+    private async Task<(int Slot, KvLock? Granted)> WaitForAnySlotAsync(LockAcquisition acquisition, KvLease lease,
         CancellationToken cancellationToken)
     {
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var waiting = Enumerable.Range(0, Permits).Select(async slot =>
-        {
-            var permit = await Connection.Locks.AcquireAsync(SlotName(slot), options, enough.Token).ConfigureAwait(false);
-            _hints.Granted(slot, permit);
-            return permit;
-        }).ToList();
-        Task<KvLock> first;
+        var claims = Enumerable.Range(0, Permits)
+            .Select(slot => acquisition.ClaimAsync(lease, SlotName(slot), enough.Token)).ToList();
+        var pending = claims.ToList();
+
+        Task<KvLock?> first;
         do
         {
-            first = await Task.WhenAny(waiting).ConfigureAwait(false);
-            waiting.Remove(first);
+            first = await Task.WhenAny(pending).ConfigureAwait(false);
+            pending.Remove(first);
         }
-        while (!first.IsCompletedSuccessfully && waiting.Count > 0);
+        while (first is not { IsCompletedSuccessfully: true, Result: not null } && pending.Count > 0);
+
         await enough.CancelAsync().ConfigureAwait(false);
-        foreach (var other in waiting)
-        {
-            await ((Task)other).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!other.IsCompletedSuccessfully) continue;
-
-            var surplus = await other.ConfigureAwait(false);
-            await AbandonAsync(surplus, discarded).ConfigureAwait(false);
-        }
-        return await first.ConfigureAwait(false);
-    }
-
-    private static Task AbandonAsync(KvLock held, List<KvLock> discarded)
-    {
-        discarded.Add(held);
-        return held.AbandonAsync();
+        await ((Task)Task.WhenAll(claims)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return (claims.IndexOf(first), await first.ConfigureAwait(false));
     }
 }

@@ -115,6 +115,36 @@ internal sealed class LockAcquisition(KvClient client, string name, KvLockOption
     public Task<KvLock?> ClaimAsync(KvLease lease, string lockName, CancellationToken stop) =>
         ClaimAsync(lease, lockName, WaitLeft, stop);
 
+    /// <summary>
+    /// Acquires a lock if it is free. A refused lease is revoked at once, because a delayed copy of its request could
+    /// still acquire the lock.
+    /// </summary>
+    public async Task<KvLock?> TryClaimAsync(string lockName)
+    {
+        var lease = await GrantAsync(lockName).ConfigureAwait(false);
+        var granted = await ClaimAsync(lease, lockName, TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+
+        if (granted is null) await _environment.GiveUpLeaseAsync(lease, lockName).ConfigureAwait(false);
+        return granted;
+    }
+
+    /// <summary>
+    /// Passes a lock to a lease without claims, and revokes its present lease. That ends all other claims of the
+    /// present lease, whereas a withdrawn claim could be queued again by a delayed request.
+    /// </summary>
+    /// <returns>The lock with a new token, or null if another lease was ahead in its queue.</returns>
+    public async Task<KvLock?> HandOverAsync(KvLock granted, KvLease successor)
+    {
+        await _calls.JoinQueueAsync(granted.Fence.Lock, successor.Id, options.Value, cancellationToken)
+            .ConfigureAwait(false);
+
+        // The disposal of a lost lease would not report a failure.
+        granted.Lost.ThrowIfCancellationRequested();
+        await granted.Lease.DisposeAsync().ConfigureAwait(false);
+
+        return await ClaimAsync(successor, granted.Name, TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+    }
+
     private async Task<KvLock?> ClaimAsync(KvLease lease, string lockName, TimeSpan? limit, CancellationToken stop)
     {
         var fullName = _names.FullName(lockName);

@@ -83,11 +83,12 @@ internal sealed class LockCalls(KvClient client)
     }
 
     /// <summary>Adds a claim to the lock's queue, where it stays until its lease expires, and does not wait.</summary>
-    public Task JoinQueueAsync(string name, KvLeaseId lease, CancellationToken cancellationToken)
+    public Task JoinQueueAsync(string name, KvLeaseId lease, KvBytes value, CancellationToken cancellationToken)
     {
         var request = new AcquireLockRequest
         {
-            Name = name, Lease = lease.Value, WaitMs = 1, WaitEnd = WaitEnd.KeepPlace,
+            Name = name, Lease = lease.Value, Value = UnsafeByteOperations.UnsafeWrap(value.Memory),
+            WaitMs = 1, WaitEnd = WaitEnd.KeepPlace,
         };
         return CallAsync("acquire", $"acquire lock '{name}'", name,
             (locks, options) => locks.AcquireAsync(request, options).ResponseAsync, cancellationToken);

@@ -6,7 +6,7 @@ namespace KvStore.Client.Internal.Recipes;
 /// Counts the callers that are waiting for a semaphore. They queue on one lock, called the gate, so the count is read
 /// from that lock. Concurrent callers of this class share one request to the cluster. Thread-safe.
 /// </summary>
-internal sealed class WaiterCount(IKvClient client, string gateName, TimeProvider time)
+internal sealed class WaiterCount(IKvClient client, string gateName)
 {
     /// <summary>
     /// A new caller reuses the result of a running request only if that request is at most this old. An older request
@@ -24,13 +24,16 @@ internal sealed class WaiterCount(IKvClient client, string gateName, TimeProvide
     public async Task<long> ReadAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        var connection = ClientConnection.Of(client);
+        var time = connection.Options.TimeProvider;
+
         Task<KvLockDescription> call;
         lock (_lock)
         {
             if (_call is not { IsCompleted: false } || time.GetElapsedTime(_calledAt) >= SharedAgeMax)
             {
                 _calledAt = time.GetTimestamp();
-                _call = ClientConnection.Of(client).Locks.DescribeAsync(gateName, 1, CancellationToken.None);
+                _call = connection.Locks.DescribeAsync(gateName, 1, CancellationToken.None);
                 _ = ObserveAsync(_call);
             }
             call = _call;

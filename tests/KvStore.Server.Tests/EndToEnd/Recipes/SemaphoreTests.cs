@@ -1,4 +1,5 @@
 using KvStore.Client;
+using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 
 namespace KvStore.Server.Tests.EndToEnd.Recipes;
@@ -50,6 +51,45 @@ public sealed class SemaphoreTests(SingleNode node)
         await permits[3].DisposeAsync();
         await using var again = await semaphore.AcquireAsync(RecipeNode.Long);
         Assert.Equal(permits[3].Name, again.Name);
+    }
+
+    [Theory, InlineData(2), InlineData(7)]
+    public async Task A_waiter_claims_the_gate_and_all_slots_with_one_lease_and_keeps_only_its_permit(int permits)
+    {
+        await using var client = await node.ConnectAsync();
+        var name = $"one-lease-{permits}";
+        var others = await HoldSlotsAsync(client, name, permits);
+        var waiting = new KvSemaphore(client, name, permits).AcquireAsync(RecipeNode.Long with { Value = "me" });
+        foreach (var other in others) await UntilWaitingAsync(client, other, count: 1);
+        var gate = await client.Locks.DescribeAsync($"semaphore/{name}/gate");
+        foreach (var other in others)
+            Assert.Equal(gate.Holder!.Lease, (await client.Locks.DescribeAsync(other.Name)).Waiting[0].Lease);
+
+        await Task.WhenAll(others.Select(other => other.ReleaseAsync()));
+        await using var permit = await waiting.WaitAsync(RecipeNode.TimeLimit);
+
+        var inUse = Assert.Single(await client.WithPrefix($"semaphore/{name}/").Locks.ListAsync().ToListAsync());
+        Assert.Equal((permit.FencingToken, "me", 0),
+            (inUse.FencingToken, inUse.Holder!.Value.ToString(), inUse.WaitingCount));
+    }
+
+    [Fact]
+    public async Task A_waiter_whose_slot_goes_to_a_claim_without_the_gate_waits_for_all_slots_again()
+    {
+        await using var client = await node.ConnectAsync();
+        var others = await HoldSlotsAsync(client, "overtaken", permits: 2);
+        var waiting = new KvSemaphore(client, "overtaken", 2).AcquireAsync(RecipeNode.Long);
+        await UntilWaitingAsync(client, others[0], count: 1);
+        // A waiter of release 0.9.0 keeps its claims of the slots when it loses the gate.
+        var overtaking = client.Locks.AcquireAsync(others[0].Name, RecipeNode.Long);
+        await UntilWaitingAsync(client, others[0], count: 2);
+
+        await others[0].ReleaseAsync();
+        await using var first = await overtaking.WaitAsync(RecipeNode.TimeLimit);
+        await others[1].ReleaseAsync();
+
+        await using var second = await waiting.WaitAsync(RecipeNode.TimeLimit);
+        Assert.Equal(others[1].Name, second.Name);
     }
 
     [Fact]
@@ -118,4 +158,12 @@ public sealed class SemaphoreTests(SingleNode node)
         await using var client = await node.ConnectAsync();
         Assert.Throws<KvInvalidArgumentException>(() => new KvSemaphore(client, name, permits));
     }
+
+    /// <summary>Holds each slot as a plain lock with its own lease, as the SDK of every release does.</summary>
+    private static Task<KvLock[]> HoldSlotsAsync(KvClient client, string name, int permits) =>
+        Task.WhenAll(Enumerable.Range(0, permits)
+            .Select(slot => client.Locks.AcquireAsync($"semaphore/{name}/{slot}", RecipeNode.Long)));
+
+    private static Task UntilWaitingAsync(KvClient client, KvLock held, int count) => Patiently.UntilAsync(
+        async () => (await client.Locks.DescribeAsync(held.Name)).WaitingCount == count, "the claims are queued");
 }

@@ -25,7 +25,7 @@ internal static class RetryDelayLock
             .ConfigureAwait(false);
         try
         {
-            await locks.JoinQueueAsync(held.Lock, lease, cancellationToken).ConfigureAwait(false);
+            await locks.JoinQueueAsync(held.Lock, lease, value: default, cancellationToken).ConfigureAwait(false);
         }
         catch (KvLeaseNotFoundException)
         {
