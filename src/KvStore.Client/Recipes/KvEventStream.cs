@@ -64,7 +64,7 @@ public sealed class KvEventStream
         ArgumentNullException.ThrowIfNull(events);
         if (events.Count == 0)
             return RequireVersion(await GetVersionAsync(cancellationToken).ConfigureAwait(false), expectedVersion);
-        var append = _client.Transaction().AcrossRanges()
+        var append = _client.Transaction()
             .Then(KvOperation.Update(_versionKey, KvUpdate.NumberedPut(_eventPrefix, events)));
         if (expectedVersion is { } expected)
             append.When(KvCompare.IntegerValue(_versionKey).EqualTo(expected)).Else(KvOperation.Get(_versionKey));

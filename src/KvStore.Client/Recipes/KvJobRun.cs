@@ -111,7 +111,7 @@ public sealed class KvJobRun : IAsyncDisposable, IJobAttempt
     {
         _held.ThrowIfReleased();
         var ending = _table.Completion(_table.AssumeRun(Job, _claimed));
-        var result = await _client.Transaction().AcrossRanges()
+        var result = await _client.Transaction()
             .When(ending.Condition).Then(ending.Writes.ToOperations())
             .CommitAsync(new KvWriteOptions { Fence = _held.CommitFence, Priority = SendPriority.Commit },
                 cancellationToken).ConfigureAwait(false);

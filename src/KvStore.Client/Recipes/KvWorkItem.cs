@@ -245,9 +245,8 @@ public sealed class KvWorkItem : IAsyncDisposable, IJobAttempt
         return result;
 
         async Task<KvTransactionResult?> CommitAsync(KvFence? commitFence, params KvCompare[] conditions) =>
-            await QueueTable.CommitAsync(
-                _table.Client.Transaction().When([.. conditions, .. ending.TargetConditions]).Then(operations),
-                new KvWriteOptions { Fence = commitFence, Priority = SendPriority.Commit }, cancellationToken)
+            await _table.Client.Transaction().When([.. conditions, .. ending.TargetConditions]).Then(operations)
+                .CommitAsync(new() { Fence = commitFence, Priority = SendPriority.Commit }, cancellationToken)
                 .ConfigureAwait(false)
                 is { Succeeded: true } done ? done : null;
     }

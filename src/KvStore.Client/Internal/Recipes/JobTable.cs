@@ -64,7 +64,7 @@ internal sealed partial class JobTable(string name)
             var isSame = after is null ? entry is null
                 : entry is { } old && old.Value.Span.SequenceEqual(ValueOf(after));
             if (isSame && writes.IsEmpty) return (before, after);
-            var result = await client.Transaction().AcrossRanges()
+            var result = await client.Transaction()
                 .When(KvCompare.ModRevision(KeyOf(job)).EqualTo(entry?.ModRevision ?? 0))
                 .Then(Write(writes, job, before, after).ToOperations())
                 .CommitAsync(null, cancellationToken).ConfigureAwait(false);

@@ -55,8 +55,7 @@ internal sealed class ClientQueueStore(IKvClient client) : IQueueStore
     public async Task<bool> DeleteAsync(QueueInterval keys, CancellationToken cancellationToken)
     {
         var delete = client.Transaction().Then(KvOperation.Delete(RangeOf(keys)));
-        return (await QueueTable.CommitAsync(delete, null, cancellationToken).ConfigureAwait(false))
-            .Delete(0).Deleted > 0;
+        return (await delete.CommitAsync(cancellationToken).ConfigureAwait(false)).Delete(0).Deleted > 0;
     }
 
     public async Task<bool> MoveAsync(QueueEntry source, QueueInterval deleted, string target,
@@ -65,7 +64,7 @@ internal sealed class ClientQueueStore(IKvClient client) : IQueueStore
         var move = client.Transaction()
             .When(KvCompare.ModRevision(source.Key).EqualTo(source.ModRevision), KvCompare.Missing(target))
             .Then(KvOperation.Delete(RangeOf(deleted)), KvOperation.Put(target, new KvBytes(source.Value)));
-        return (await QueueTable.CommitAsync(move, null, cancellationToken).ConfigureAwait(false)).Succeeded;
+        return (await move.CommitAsync(cancellationToken).ConfigureAwait(false)).Succeeded;
     }
 
     private static KvRange RangeOf(QueueInterval keys) => new(keys.Start, keys.End);

@@ -95,7 +95,7 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
     {
         var add = client.Transaction()
             .Then(AddIfAbsent(Keys, ChosenId(id), payload, dueUnixMs), KvOperation.Increment(Keys.Sequence));
-        return (await CommitAsync(add, null, cancellationToken).ConfigureAwait(false)).Nested(0).Succeeded;
+        return (await add.CommitAsync(cancellationToken).ConfigureAwait(false)).Nested(0).Succeeded;
     }
 
     /// <summary>
@@ -107,8 +107,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
             .ConfigureAwait(false);
         var key = locator is { } found ? Keys.Waiting + found.Value.ToString() : ReadyKey(id);
         var removal = Completion(id, key).Writes.ToOperations().ToList();
-        var unstarted = await CommitAsync(client.Transaction().When(KvCompare.Version(key).EqualTo(1)).Then(removal)
-            .Else(KvOperation.Get(KvRange.Single(key), content: KvScanContent.KeysOnly)), null, cancellationToken)
+        var unstarted = await client.Transaction().When(KvCompare.Version(key).EqualTo(1)).Then(removal)
+            .Else(KvOperation.Get(KvRange.Single(key), content: KvScanContent.KeysOnly)).CommitAsync(cancellationToken)
             .ConfigureAwait(false);
         if (unstarted.Succeeded || unstarted.Results is not [KvGetResult { Entry: { } started }])
             return unstarted.Succeeded;
@@ -118,7 +118,7 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
             .ConfigureAwait(false);
         // A running job leads to a write whose condition fails, which gives a repeated request its stored result.
         var abandoned = KvCompare.ModRevision(key).EqualTo(held is { Count: 0 } ? started.ModRevision : long.MaxValue);
-        return (await CommitAsync(client.Transaction().When(abandoned).Then(removal), null, cancellationToken)
+        return (await client.Transaction().When(abandoned).Then(removal).CommitAsync(cancellationToken)
             .ConfigureAwait(false)).Succeeded;
     }
 
@@ -133,8 +133,7 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         {
             try
             {
-                var result =
-                    await CommitAsync(client.Transaction().Then(add), null, cancellationToken).ConfigureAwait(false);
+                var result = await client.Transaction().Then(add).CommitAsync(cancellationToken).ConfigureAwait(false);
                 return RecipeNames.DecimalKey(result.Update(0).Number);
             }
             catch (KvPreconditionFailedException e) when (e.Reason == KvErrorReason.AlreadyExists && !e.OutcomeUnknown)
@@ -205,8 +204,7 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         KvTransactionResult result;
         try
         {
-            result = await CommitAsync(client.Transaction().Then(starts), _start, CancellationToken.None)
-                .ConfigureAwait(false);
+            result = await client.Transaction().Then(starts).CommitAsync(_start).ConfigureAwait(false);
         }
         catch (KvResourceExhaustedException e) when (_start.FailsWithoutSpace
             && e.Reason is KvErrorReason.DiskFull or KvErrorReason.MemoryFull)
@@ -220,11 +218,6 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         return await Task.WhenAll(claims.Select((claim, index) => DeliverAsync(result.Nested(index), claim.Lock)))
             .ConfigureAwait(false);
     }
-
-    /// <summary>Commits a transaction whose keys may span ranges.</summary>
-    public static async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvWriteOptions? write,
-        CancellationToken cancellationToken) =>
-        await transaction.AcrossRanges().CommitAsync(write, cancellationToken).ConfigureAwait(false);
 
     private static JobEnding Ending(KvBytes key, JobWrites writes, JobReleaseReason release)
     {

@@ -34,7 +34,7 @@ internal sealed class SchedulerSource(IKvClient client, JobTable table, TimeProv
     {
         if (candidates is [var only])
             return [only with { Record = await client.GetAsync(only.LockName).ConfigureAwait(false) }];
-        var result = await client.Transaction().AcrossRanges()
+        var result = await client.Transaction()
             .Then(candidates.Select(job => KvOperation.Get(job.LockName))).CommitAsync().ConfigureAwait(false);
         return candidates.Select((job, index) => job with { Record = result.Get(index).Entry });
     }
@@ -43,7 +43,7 @@ internal sealed class SchedulerSource(IKvClient client, JobTable table, TimeProv
     {
         var plans = claims.Select(claim => Plan(claim.Candidate, claim.Lock)).ToList();
         if (plans.TrueForAll(plan => plan.Change is null)) return new KvJobRun?[claims.Count];
-        var result = await client.Transaction().AcrossRanges()
+        var result = await client.Transaction()
             .Then(plans.Select(plan => plan.Change).OfType<KvOperation>()).CommitAsync().ConfigureAwait(false);
         var next = 0;
         return [.. plans.Select(plan => plan.Change is not null && result.Nested(next++).Succeeded ? plan.Run : null)];
