@@ -9,6 +9,7 @@ namespace KvStore.Metamorphic.WholeStack.Workloads;
 internal sealed class Permits(StackWorld world) : Workload(world)
 {
     private const int HoldersMax = 2, GrantsMax = 20;
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
 
     private readonly List<KvLock> _held = [];
     private int _grants;
@@ -20,7 +21,8 @@ internal sealed class Permits(StackWorld world) : Workload(world)
             Require(++_grants <= GrantsMax, () => $"the rate limiter has granted {_grants} permits");
         var semaphore = new KvSemaphore(caller.Client, "slots", HoldersMax);
         var loss = new LeaseLoss(World, Locks.Options.TimeToLive);
-        if (await caller.TryAsync("enter", () => semaphore.TryAcquireAsync(Locks.Options), loss.IsReported)
+        var wait = World.Random.Chance(50) ? TimeSpan.Zero : WaitMax;
+        if (await caller.Allowing(wait).TryAsync("enter", () => EnterAsync(semaphore, wait), loss.IsReported)
             is not { Value: { } permit })
             return;
         _held.Add(permit);
@@ -39,5 +41,18 @@ internal sealed class Permits(StackWorld world) : Workload(world)
         var semaphore = new KvSemaphore(client, "slots", HoldersMax);
         await using var first = await semaphore.AcquireAsync(new() { Wait = ProgressCheck.CallBound });
         await using var second = await semaphore.AcquireAsync(new() { Wait = ProgressCheck.CallBound });
+    }
+
+    private static async Task<KvLock?> EnterAsync(KvSemaphore semaphore, TimeSpan wait)
+    {
+        if (wait == TimeSpan.Zero) return await semaphore.TryAcquireAsync(Locks.Options);
+        try
+        {
+            return await semaphore.AcquireAsync(Locks.Options with { Wait = wait });
+        }
+        catch (KvTimeoutException e) when (e.Message.Contains("none became available", StringComparison.Ordinal))
+        {
+            return null;
+        }
     }
 }
