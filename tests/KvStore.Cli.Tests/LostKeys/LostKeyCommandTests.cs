@@ -72,14 +72,16 @@ public sealed class LostKeyCommandTests : IDisposable
         var until = JsonElement.Parse(await cluster.DoAsync($"backup show {_backups} -o json")).EnumerateArray().Last()
             .GetProperty("until");
         var accepted = await cluster.RunAsync("replica accept-loss --yes");
-        Assert.Contains("the index 'email' on 'a/' in keyspace 'default' is ready", accepted.Error,
-            StringComparison.Ordinal);
-        await cluster.DoAsync($"put a/2 {Bob}");
+        var written = await cluster.RunAsync($"put a/2 {Bob}");
         await WaitForBackupAsync();
-
         var newest = await cluster.RunAsync($"restore {_backups} --prefix a/1");
+
         Assert.Equal((int)ExitCode.NotFound, newest.ExitCode);
         Assert.Contains("--at", newest.Error, StringComparison.Ordinal);
+        Assert.Contains("the index 'email' on 'a/' in keyspace 'default' is ready", accepted.Error,
+            StringComparison.Ordinal);
+        Assert.True(written.ExitCode == 0, written.Error);
+
         await cluster.DoAsync($"restore {_backups} --prefix a/1 --at {until}");
         await cluster.DoAsync($"restore {_backups} --prefix a/3 --at {until} --as found/");
         await cluster.DoAsync($"put a/3 {(await cluster.DoAsync("get found/")).TrimEnd()}");
