@@ -6,7 +6,8 @@ namespace KvStore.StateMachine.Placement;
 /// <summary>
 /// XXH64, as its public specification defines it. The result must be the same on every machine and in every release,
 /// because nodes compare placements and the running state hash. Golden tests freeze it. The hash is not safe against
-/// adversarial input.
+/// adversarial input. <c>System.IO.Hashing</c> has the same function, but the server's package would have to depend on
+/// it, and <see cref="StateHasher"/> needs single rounds.
 /// </summary>
 internal static class StableHash
 {
