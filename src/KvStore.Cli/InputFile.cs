@@ -8,7 +8,7 @@ internal static class InputFile
     /// <param name="kind">The file's purpose, such as "the profile".</param>
     /// <exception cref="CommandException">The file is unreadable, too large or not valid text.</exception>
     public static string Read(string kind, string path, int bytesMax) =>
-        Read(kind, path, bytesMax, bytes => TextDecoding.Decode(bytes));
+        Read(kind, path, bytesMax, TextDecoding.Decode);
 
     /// <inheritdoc cref="Read(string, string, int)"/>
     public static T Read<T>(string kind, string path, int bytesMax, Func<byte[], T> decode)

@@ -12,11 +12,11 @@ internal static class PasswordInput
     /// <exception cref="CommandException">The file cannot be read or contains no password.</exception>
     public static Password FromFile(string file) =>
         InputFile.Read("the password file", file, InputLimits.SecretBytesMax, bytes =>
-            new Password(FirstLine(TextDecoding.Decode(bytes), file))
-            {
-                AsSetByEarlierReleases =
-                    TextDecoding.DeclaredBy(bytes) is null ? null : FirstLine(Encoding.UTF8.GetString(bytes), file),
-            });
+        {
+            var password = FirstLine(TextDecoding.Decode(bytes), file);
+            var withMark = FirstLine(Encoding.UTF8.GetString(bytes), file);
+            return new Password(password) { AsSetByEarlierReleases = withMark == password ? null : withMark };
+        });
 
     /// <summary>
     /// Prompts for the caller's own password. Redirected standard input is not read, because it carries the command's

@@ -1,3 +1,4 @@
+using KvStore.Cli.Streams;
 using KvStore.Shared.Text;
 
 namespace KvStore.Cli;
@@ -15,12 +16,12 @@ internal static class StandardInput
 
     /// <summary>Reads a text, as <see cref="TextInput"/> converts it.</summary>
     public static Task<byte[]> ReadTextAsync(CliConsole console, int bytesMax, CancellationToken cancellationToken) =>
-        ReadToEndAsync(new TextInput(console.Input).ReadAsync, bytesMax, cancellationToken);
+        ReadToEndAsync(TextOf(console).ReadAsync, bytesMax, cancellationToken);
 
     /// <summary>Reads a text, and returns each line as a <see cref="ByteText"/> as soon as it is complete.</summary>
     public static async IAsyncEnumerable<string> ReadLinesAsync(CliConsole console, int lineBytesMax)
     {
-        var (input, chunk, line) = (new TextInput(console.Input), new byte[ChunkBytes], new List<byte>());
+        var (input, chunk, line) = (TextOf(console), new byte[ChunkBytes], new List<byte>());
         while (await ReadChunkAsync(input.ReadAsync, chunk, CancellationToken.None) is var count and > 0)
         {
             for (var i = 0; i < count; i++)
@@ -45,6 +46,8 @@ internal static class StandardInput
 
     public static CommandException Unusable(string cause) =>
         new(ExitCode.Usage, $"standard input cannot be read: {cause}");
+
+    private static TextInput TextOf(CliConsole console) => new(DecodedStream.OfScript(console.Input));
 
     private static async Task<byte[]> ReadToEndAsync(ChunkReader read, int bytesMax,
         CancellationToken cancellationToken)

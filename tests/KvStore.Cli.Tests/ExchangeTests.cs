@@ -289,11 +289,20 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Fact]
+    public async Task An_export_with_the_characters_that_mark_invalid_bytes_is_imported()
+    {
+        await ImportAsync("""{"key":"marks/1","value":"\uFFFF\uFFFD"}""");
+
+        Assert.Equal("1\n", (await ImportAsync(await ExportAsync("marks/"))).Output);
+        Assert.Equal("\uFFFF\uFFFD\n", (await CliRun.OfAsync(["get", "marks/1"], node.Endpoint)).Output);
+    }
+
+    [Fact]
     public async Task An_import_that_contradicts_its_byte_order_mark_is_refused()
     {
         var import = await CliRun.OfBytesAsync(["import"], node.Endpoint, [0xFF, 0xFE, (byte)'{', 0, 0, 0xDC]);
         Assert.Equal(1, import.ExitCode);
-        Assert.Contains("byte order mark of UTF-16 but is not valid", import.Error, StringComparison.Ordinal);
+        Assert.Contains("line 1 is not valid UTF-16", import.Error, StringComparison.Ordinal);
     }
 
     [Fact]

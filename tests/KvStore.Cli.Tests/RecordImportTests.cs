@@ -147,7 +147,7 @@ public sealed class RecordImportTests(SingleNode node) : IClassFixture<SingleNod
     [InlineData("code,name\nDE,German\nID,Indonesian\nFR,French\n", "--key {id}", "may be a record")]
     [InlineData("", "--encoding klingon", "--encoding 'klingon' is not a known encoding", 2)]
     [InlineData("", "--key {id} --header-line 0", "it must be at least 1", 2)]
-    [InlineData("id\né\n", "--key {id} --encoding ascii", "0xc3 is not valid in us-ascii")]
+    [InlineData("id\né\n", "--key {id} --encoding ascii", "line 2 is not valid US-ASCII")]
     [InlineData("id,a\n1,\"open\n2,b\n", "--key {id}", "line 2: a quote is misplaced or not closed")]
     [InlineData("id,a\n1,\"a\\\"b\\\"c\"\n", "--key {id}", "line 2: a quote is misplaced or not closed")]
     [InlineData("id\ta\n7\tC:\\\\new\n", "--key {id}", "repeat the import with --escape backslash")]
@@ -182,12 +182,14 @@ public sealed class RecordImportTests(SingleNode node) : IClassFixture<SingleNod
         AssertRefused(await ImportAsync(text, options), cause, code);
 
     [Theory]
-    [InlineData("id,name\n1,Ada\n2,Zoë\n", "line 3: the text is not valid UTF-8")]
-    [InlineData("{\"id\":1}\n{\"id\":2,\"name\":\"Zoë\"}\n", "line 2: the text is not valid UTF-8")]
-    [InlineData("{\"key\":\"a\",\"value\":\"Zoë\"}\n", "or bytes that are not UTF-8", "")]
-    public async Task A_legacy_code_page_is_refused_at_its_line(string text, string cause, string key = "--key {id}") =>
+    [InlineData("id,name\n1,Ada\n2,Zoë\n", 3)]
+    [InlineData("id,name\r1,Ada\r2,Zoë\r", 3)]
+    [InlineData("id,name\n1,Zoë", 2)]
+    [InlineData("{\"id\":1}\n{\"id\":2,\"name\":\"Zoë\"}\n", 2)]
+    [InlineData("{\"key\":\"a\",\"value\":\"Zoë\"}\n", 1, "")]
+    public async Task A_legacy_code_page_is_refused_at_its_line(string text, int line, string key = "--key {id}") =>
         AssertRefused(await ImportAsync(Encoding.Latin1.GetBytes(text), key),
-            $"{cause}. Specify the encoding of the file, such as --encoding windows-1252");
+            $"line {line} is not valid UTF-8; specify the encoding of the file, such as --encoding windows-1252");
 
     [Theory]
     [InlineData("windows-1252", 1252, "Zoë €")]
@@ -214,7 +216,6 @@ public sealed class RecordImportTests(SingleNode node) : IClassFixture<SingleNod
     [InlineData(",id\n0,7\n", "--key {id}", """{"column1":"0","id":"7"}""", "stored as the field 'column1'")]
     [InlineData("\"\",\"a\"\n\"7\",1\n", "--key {column1} --type column1:integer", """{"column1":7,"a":"1"}""",
         "column 1 has no name")]
-    [InlineData("id,a\n7,ë\n", "--key {id} --encoding cp1252", """{"id":"7","a":"Ã«"}""", "seems to be UTF-8")]
     [InlineData("id,a\n7,x\nSource: CRM,\n", "--key {id}", """{"id":"7","a":"x"}""", "If it is a note")]
     [InlineData("a,7\n7,a\n", "--key {a} --header-line 1", """{"a":"7","7":"a"}""", "in another order")]
     [InlineData("Order,id\n\nid,7\n", "--key {id}", """{"Order":"id","id":"7"}""", "specify --header-line 3")]

@@ -16,7 +16,7 @@ internal static class ImportCommand
         The input may be compressed with gzip. Entries without a keyspace go to --keyspace.
         """;
 
-    private sealed record Options(string? File, Encoding? Encoding, RecordFormat? Records, DuplicatePolicy? Duplicates,
+    private sealed record Options(string? File, Encoding Encoding, RecordFormat? Records, DuplicatePolicy? Duplicates,
         bool IsDryRun)
     {
         public required LifetimeCheck Lifetimes { get; init; }

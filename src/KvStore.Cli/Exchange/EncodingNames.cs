@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Exchange;
 
@@ -9,29 +10,33 @@ namespace KvStore.Cli.Exchange;
 /// </summary>
 internal static class EncodingNames
 {
-    /// <summary>Returns an encoding that throws on invalid bytes, or null for UTF-8.</summary>
+    private const int ShiftJis = 932;
+
+    /// <summary>Returns an encoding that decodes invalid bytes as <see cref="TextDecoding.Invalid"/>.</summary>
     /// <exception cref="CommandException">No encoding has this name.</exception>
-    public static Encoding? Find(string name)
+    public static Encoding Find(string name)
     {
-        var (encoder, decoder) = (EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback);
-        var (pages, lower) = (CodePagesEncodingProvider.Instance, name.ToLowerInvariant());
         // These spellings are usual in Python and PostgreSQL.
-        var known = lower switch
+        var known = name.ToLowerInvariant() switch
         {
             "utf8" or "utf-8-sig" => "utf-8",
             "latin-1" => "latin1",
-            ['w', 'i', 'n', >= '0' and <= '9', ..] => lower[3..],
+            ['w', 'i', 'n', >= '0' and <= '9', ..] => name[3..],
             ['c', 'p', .. var number] => number,
-            _ => lower,
+            _ => name,
         };
         try
         {
-            var encoding = ushort.TryParse(known, CultureInfo.InvariantCulture, out var page) && page > 0
-                ? pages.GetEncoding(page, encoder, decoder) ?? Encoding.GetEncoding(page, encoder, decoder)
-                : pages.GetEncoding(known, encoder, decoder) ?? Encoding.GetEncoding(known, encoder, decoder);
-            if (WindowsSupersetOf(encoding.CodePage) is { } superset)
-                return pages.GetEncoding(superset, encoder, decoder);
-            return encoding is UTF8Encoding ? null : encoding;
+            var pages = CodePagesEncodingProvider.Instance;
+            var named = ushort.TryParse(known, CultureInfo.InvariantCulture, out var page) && page > 0
+                ? pages.GetEncoding(page) ?? Encoding.GetEncoding(page)
+                : pages.GetEncoding(known) ?? Encoding.GetEncoding(known);
+
+            var lenient = WindowsSupersetOf(named.CodePage) is { } superset ? pages.GetEncoding(superset)! : named;
+            var encoding = (Encoding)lenient.Clone();
+            encoding.DecoderFallback =
+                lenient.CodePage == ShiftJis ? new CodePageFallback(lenient) : TextDecoding.Utf8.DecoderFallback;
+            return encoding;
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {

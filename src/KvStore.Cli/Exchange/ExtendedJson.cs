@@ -13,9 +13,7 @@ internal static class ExtendedJson
     private static readonly long MillisecondsMin = DateTimeOffset.MinValue.ToUnixTimeMilliseconds();
     private static readonly long MillisecondsMax = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
-    /// <exception cref="FormatException">The record is not UTF-8.</exception>
-    public static byte[] ToPlain(JsonElement record) =>
-        CompactJson.Of(writer => Write(CompactJson.RequireUtf8(record), writer));
+    public static byte[] ToPlain(JsonElement record) => CompactJson.Of(writer => Write(record, writer));
 
     private static void Write(JsonElement json, Utf8JsonWriter writer)
     {

@@ -3,8 +3,8 @@ using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Text;
-using System.Text.Unicode;
 using KvStore.Cli.Exchange.Csv;
+using KvStore.Cli.Streams;
 using KvStore.Shared.Text;
 
 namespace KvStore.Cli.Exchange;
@@ -19,10 +19,8 @@ internal sealed class ImportInput(Stream input, KeyEncoding keys, RecordFormat? 
 {
     private const int MagicBytes = 4, BufferBytes = 1 << 16;
 
-    private Encoding? _declared;
-
-    /// <summary>The encoding of an input without a byte order mark, or null for UTF-8.</summary>
-    public Encoding? Encoding { get; init; }
+    /// <summary>The encoding of an input without a byte order mark.</summary>
+    public Encoding Encoding { get; init; } = TextDecoding.Utf8;
 
     /// <exception cref="CommandException">The input is invalid.</exception>
     public async IAsyncEnumerable<EntryLine> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
@@ -90,13 +88,10 @@ internal sealed class ImportInput(Stream input, KeyEncoding keys, RecordFormat? 
         _ => stream,
     };
 
-    private string? CauseOf(Exception error) => error switch
+    private static string? CauseOf(Exception error) => error switch
     {
         TextInputException { Message: TextDecoding.HasNulBytes } => $"{error.Message}, or specify --encoding utf-16le",
         TextInputException => error.Message,
-        DecoderFallbackException when _declared is not null => TextDecoding.InvalidFor(_declared),
-        DecoderFallbackException { BytesUnknown: var bytes } when Encoding is not null =>
-            $"0x{Convert.ToHexStringLower(bytes ?? [])} is not valid in {Encoding.WebName}; correct --encoding",
         InvalidDataException => "its gzip data is truncated or corrupt",
         _ => null,
     };
@@ -106,37 +101,9 @@ internal sealed class ImportInput(Stream input, KeyEncoding keys, RecordFormat? 
         var raw = PipeOf(input);
         var magic = await PeekAsync(raw, MagicBytes, cancellationToken);
         await using var content = Decompress(raw.AsStream(), magic);
-        var text = PipeOf(await ToUtf8Async(content, cancellationToken));
+        var text = PipeOf(DecodedStream.OfImport(content, Encoding));
         var start = await PeekTextAsync(text, cancellationToken);
         await foreach (var entry in ReaderFor(text, start, cancellationToken)) yield return entry;
-    }
-
-    private async Task<Stream> ToUtf8Async(Stream content, CancellationToken cancellationToken)
-    {
-        if (Encoding is { } encoding)
-        {
-            var encoded = PipeOf(content);
-            var start = await PeekAsync(encoded, BufferBytes, cancellationToken);
-            content = encoded.AsStream();
-            if (TextDecoding.DeclaredBy(start) is null)
-            {
-                if (SeemsUtf8(start))
-                    inform($"the input seems to be UTF-8, but is read as {encoding.WebName}. If its characters arrive "
-                        + "garbled, repeat the import without --encoding");
-                else if (encoding.IsSingleByte)
-                    content = new UnassignedByteWatch(content, encoding, inform);
-                return Encoding.CreateTranscodingStream(content, encoding, Encoding.UTF8);
-            }
-        }
-        (var utf8, _declared) = await TextInput.DecodeAsync(content, cancellationToken);
-        return utf8;
-    }
-
-    /// <summary>Ignores the bytes after the last ASCII character, because the last character may be cut off.</summary>
-    private static bool SeemsUtf8(ReadOnlySpan<byte> start)
-    {
-        var whole = start[..(start.LastIndexOfAnyInRange((byte)0, (byte)0x7F) + 1)];
-        return !Ascii.IsValid(whole) && Utf8.IsValid(whole);
     }
 
     private IAsyncEnumerable<EntryLine> ReaderFor(PipeReader text, byte[] start, CancellationToken cancellationToken)

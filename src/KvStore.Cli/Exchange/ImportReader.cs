@@ -156,8 +156,7 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys, RecordFormat?
         catch (InvalidOperationException)
         {
             // The JSON reader throws this for a string with a lone surrogate escape, such as \ud800.
-            throw Bad($"{what}the text contains half of a surrogate pair, or bytes that are not UTF-8. "
-                + CompactJson.EncodingAdvice);
+            throw Bad($"{what}the text contains half of a surrogate pair");
         }
     }
 

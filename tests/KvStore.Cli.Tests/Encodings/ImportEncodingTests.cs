@@ -25,20 +25,19 @@ public sealed class ImportEncodingTests(SingleNode node) : IClassFixture<SingleN
     }
 
     [Theory]
-    [InlineData("iso-8859-15", 0x80)] // The € of Windows-1252.
-    [InlineData("iso-8859-2", 0x9C)] // The ś of Windows-1250.
-    [InlineData("iso-8859-7", 0xA4)] // The € that the edition of 2003 added, which .NET lacks.
-    [InlineData("latin1", 0x81)] // The ü of code page 850.
-    [InlineData("windows-1252", 0x81)]
-    public async Task A_byte_without_a_character_is_reported_once(string name, byte unassigned)
+    [InlineData("cp932", "85400a")]
+    [InlineData("cp932", "ee")]
+    [InlineData("gb18030", "81200a")]
+    [InlineData("utf-8", "c3")]
+    public async Task Invalid_bytes_are_refused_with_their_line(string name, string invalid)
     {
-        byte[] file = [.. "id,a\n1,"u8, .. Enumerable.Repeat((byte)'x', 100_000), unassigned, .. "\n2,"u8, unassigned];
+        byte[] file =
+            [.. "id,a\n2,"u8, .. Enumerable.Repeat((byte)'x', 100_000), .. "\n3,"u8, .. Convert.FromHexString(invalid)];
 
         var run = await ImportAsync(file, name);
 
-        Assert.Equal(0, run.ExitCode);
-        Assert.StartsWith($"kvctl: line 2 has the byte 0x{unassigned:x2}",
-            Assert.Single(run.Error.TrimEnd().Split('\n')), StringComparison.Ordinal);
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains("line 3 is not valid", run.Error, StringComparison.Ordinal);
     }
 
     private Task<CliRun> ImportAsync(byte[] file, string encoding) => CliRun.OfBytesAsync(

@@ -18,6 +18,7 @@ TEXTS = [
     ("koi8-u", "koi8_u", "Їжак ґанок"),
     ("macintosh", "mac_roman", "Zoë “5 €” – œ"),
     ("shift_jis", "cp932", "表ソ ① ｱ"),
+    ("cp932", "cp932", "髙橋 﨑 ・?"),
     ("euc-jp", "euc_jp", "日本語 ｱ"),
     ("iso-2022-jp", "iso2022_jp", "日本語"),
     ("gbk", "gbk", "中文 镕"),

@@ -10,15 +10,7 @@ namespace KvStore.Cli.Exchange.Csv;
 /// <param name="inform">Receives a notice about lines that are skipped or suspicious.</param>
 internal sealed class CsvRecordReader(KeyTemplate key, CsvOptions options, Action<string> inform)
 {
-    /// <summary>
-    /// Marks invalid bytes, so that the error can name their row. Unicode reserves this code point for internal use.
-    /// </summary>
-    private const string Undecodable = "\uFFFF";
-
     private const int NotesReportedMax = 10;
-
-    public static readonly Encoding Decoding = Encoding.GetEncoding(Encoding.UTF8.CodePage,
-        EncoderFallback.ExceptionFallback, new DecoderReplacementFallback(Undecodable));
 
     private readonly CsvEscape _escape = options.Escape ?? CsvEscape.Quotes;
     private readonly HashSet<int> _reportedUnnamedColumns = [];
@@ -26,15 +18,14 @@ internal sealed class CsvRecordReader(KeyTemplate key, CsvOptions options, Actio
     private long _records;
     private int _notes;
 
-    public static bool IsUndecodable(string text) => text.Contains(Undecodable, StringComparison.Ordinal);
-
     /// <param name="input">The text as UTF-8.</param>
     /// <exception cref="CommandException">The input is invalid. The message identifies the line.</exception>
     public async IAsyncEnumerable<EntryLine> ReadAsync(PipeReader input,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var header = await FindHeaderAsync(input, cancellationToken);
-        using var text = new StreamReader(input.AsStream(), Decoding, detectEncodingFromByteOrderMarks: false, 1 << 16);
+        using var text =
+            new StreamReader(input.AsStream(), Encoding.UTF8, detectEncodingFromByteOrderMarks: false, 1 << 16);
         using var prepared = CsvCell.Prepare(text, header.Delimiter, _escape);
         using var rows = await CsvCell.ReaderOptions(header.Delimiter, _escape).FromAsync(prepared, cancellationToken);
         for (long line = header.Line; await MoveNextAsync(rows, line, cancellationToken); line = NextLine(rows, header))
@@ -69,7 +60,6 @@ internal sealed class CsvRecordReader(KeyTemplate key, CsvOptions options, Actio
         var header = new HeaderSearch(key.Fields, options).Find(start);
         input.AdvanceTo(buffer.GetPosition(header.Offset));
         var names = header.Fields.Where(name => name.Length > 0).ToList();
-        if (names.Exists(IsUndecodable)) throw Bad(header.Line, CompactJson.NotUtf8);
         if (names.CountBy(name => name).FirstOrDefault(name => name.Value > 1).Key is { } repeated)
             throw Bad(header.Line, $"the header has the column '{Excerpt.Of(repeated)}' twice; rename one of them");
         _cells = new CellConverter(options with { Types = TypesByColumn(names, header.Line) });
@@ -120,7 +110,6 @@ internal sealed class CsvRecordReader(KeyTemplate key, CsvOptions options, Actio
             return null;
         }
         RefuseEscapes(row, header.Delimiter, line);
-        if (Array.Exists(row, cell => IsUndecodable(cell.Text))) throw Bad(line, CompactJson.NotUtf8);
         if (names.Skip(row.Length).Any(name => name.Length > 0) || !row.Skip(names.Length).All(cell => cell.IsBlank))
             throw Bad(line, $"the row has {row.Length} {(row.Length == 1 ? "cell" : "cells")}, but the header has "
                 + $"{names.Length}. " + (row.Length > names.Length

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace KvStore.Cli.Exchange.Csv;
 
 /// <summary>
@@ -25,7 +27,7 @@ internal sealed class HeaderSearch(IReadOnlyList<string> columns, CsvOptions opt
         {
             var rest = start[offset..];
             if (line == (options.HeaderLine ?? line)
-                && Examine(CsvRecordReader.Decoding.GetString(rest), offset, line) is { } found)
+                && Examine(Encoding.UTF8.GetString(rest), offset, line) is { } found)
                 return found;
             var end = rest.IndexOfAny("\r\n"u8);
             offset += end < 0 ? rest.Length : end + (rest[end..].StartsWith("\r\n"u8) ? 2 : 1);
@@ -34,9 +36,8 @@ internal sealed class HeaderSearch(IReadOnlyList<string> columns, CsvOptions opt
         if (ColumnsInAnotherCase() is { } spelled) return new HeaderSearch(spelled, options).Find(start);
 
         var widest = _above.MaxBy(header => header.NamedColumns);
-        throw new CommandException(ExitCode.Error, widest?.Names.Any(CsvRecordReader.IsUndecodable) == true
-            ? $"line {widest.Line}: {CompactJson.NotUtf8}"
-            : $"the CSV input has no header with the columns of --key, which are {KeyTemplate.List(columns)}."
+        throw new CommandException(ExitCode.Error,
+            $"the CSV input has no header with the columns of --key, which are {KeyTemplate.List(columns)}."
                 + (widest is null ? "" : $" Line {widest.Line} has {KeyTemplate.List(widest.Names)}.")
                 + " Correct --key or --delimiter, specify --header-line, or add a header");
     }
