@@ -112,6 +112,11 @@ internal static partial class NodeLogMessages
         "The cluster rejected this node's new addresses, so clients are still directed to the old ones: {Reason}")]
     public static partial void AddressRefused(ILogger logger, string reason);
 
+    [LoggerMessage(43, LogLevel.Warning,
+        "This node serves no requests until the cluster version is {Version}, and the leader of the meta group has "
+        + "refused to raise it: {Reason}")]
+    public static partial void RaiseRefused(ILogger logger, uint version, string reason);
+
     [LoggerMessage(140, LogLevel.Warning,
         "The round trip to node {Node} takes {RoundTrip} ms, so the minimum election timeout of {Timeout} ms may cause "
         + "needless elections. Set ElectionTimeoutMinMilliseconds to at least {Needed} on every node")]

@@ -125,6 +125,7 @@ internal sealed class NodeRuntime
         CallWorkers = new CallWorkers(options.ReplicaLoops, (all, number) =>
             new GroupCalls(options, () => View, transport, time, RoundTrips, random.Next(), failure, all, number));
         _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
+        _background.AddTimer(new MinimumVersionRaise(() => View.Map, Calls, logger).RequestIfDue);
         Watches = new WatchHub(options, Memory, time, () => View, failure);
         var uses = new MemoryUseEstimator(() => View, services.RecordStores, Watches, transport, Memory);
         MemoryMonitor = services.MemoryGauge is { } gauge

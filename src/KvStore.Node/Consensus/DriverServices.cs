@@ -5,6 +5,7 @@ using KvStore.Node.Snapshots;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Placement;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Consensus;
@@ -27,7 +28,7 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     public required Func<GroupId, LogIndex> IndexToRelease { get; init; }
 
     /// <summary>The newest applied cluster map; null before there is one.</summary>
-    public required Func<StateMachine.Placement.ClusterMap?> Map { get; init; }
+    public required Func<ClusterMap?> Map { get; init; }
 
     /// <summary>Whether lease reads are allowed. They are disabled when a replica detects a faulty clock.</summary>
     public required LeaseReadSwitch LeaseTrust { get; init; }
@@ -63,4 +64,11 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
 
     /// <summary>Receives evidence that the data directory was rolled back.</summary>
     public required OutdatedReplicas Outdated { get; init; }
+
+    /// <summary>
+    /// Whether another node should lead the group. A node that awaits the raise to the minimum cluster version would
+    /// block a data group that nodes of the previous release can serve.
+    /// </summary>
+    public bool DeclinesLeadership(GroupId group) =>
+        Health.DeclinesLeadership || (group != GroupId.Meta && Map().AwaitsRaise());
 }

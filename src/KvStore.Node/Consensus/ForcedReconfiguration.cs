@@ -1,3 +1,4 @@
+using KvStore.Node.Membership;
 using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Entries;
@@ -118,7 +119,7 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
             .Concat(map.HandOffs.Where(each => each.SourceGroup == group))
             .MaxBy(each => each.Id) is { } last)
             entry.Add(HandOffSteps.Finish(last with { Phase = HandOffPhase.Aborted }));
-        if (map.Supports(ClusterFeature.Reconciling))
+        if (map is not null)
         {
             var others = map.Groups.Where(other => other.Id != group).Select(other => other.Id.Value);
             var begin = new BeginReconciliation { RecoveryId = Microseconds, OtherGroups = { others } };
@@ -131,8 +132,7 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
             foreach (var copy in IndexTable.CopyAll(marked)) entry.Add(copy);
         }
         if (group != GroupId.Meta) return entry.Finish();
-        var raise = new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.Recovery.Version };
-        entry.Add(new GroupCommand { ChangeClusterMap = raise });
+        entry.Add(MinimumVersionRaise.Command());
         entry.Add(MarkOf(recovery));
         return entry.Finish();
     }

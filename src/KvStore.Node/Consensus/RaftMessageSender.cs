@@ -47,7 +47,7 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
                 message.GroupsLed = (uint)services.Led.Count();
                 message.CpuPercent = (uint)Math.Ceiling(100 * replica.Utilization.Cpu);
                 message.DeclinesLeadership = IsStopping || replica.Corruption is not null || !replica.HasCaughtUp
-                    || services.Health.DeclinesLeadership;
+                    || services.DeclinesLeadership(replica.Group);
                 if (group == GroupId.Meta) message.ClusterVersion = ClusterVersions.Newest;
             }
             if (kind is MessageKind.HeartbeatResponse or MessageKind.AppendEntriesResponse)

@@ -1,5 +1,6 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Disk;
+using KvStore.Node.Membership;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
@@ -108,6 +109,9 @@ internal sealed class ReplicaDriver
     public void Propose(GroupProposal proposal, MonotonicTime now)
     {
         if (_stopped) proposal.Completed(LogIndex.None, default, Replica.StoppedError());
+        else if (MinimumVersionRaise.RefusalAt(_services.Map()) is { } early
+            && proposal.Command.ChangeClusterMap is not { RaiseClusterVersion: > 0 })
+            proposal.Completed(LogIndex.None, default, early);
         else if (proposal.Command.CommandCase == GroupCommand.CommandOneofCase.KeepLeasesAlive)
             _renewals.Add(proposal, now);
         else if (proposal.Command.ChangeClusterMap is { } change
@@ -191,7 +195,7 @@ internal sealed class ReplicaDriver
     {
         if (_stopped) return;
         _raft.SendsCommitEagerly = _services.RoundTrips.HasLongLinks;
-        _raft.CampaignsLast = _services.Health.DeclinesLeadership;
+        _raft.CampaignsLast = _services.DeclinesLeadership(Replica.Group);
         _raft.DiskStallAllowance = _services.Health.DiskStallAllowance;
         _raft.Tick(now);
         LeadFirst(now);

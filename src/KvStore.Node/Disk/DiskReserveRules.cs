@@ -1,4 +1,5 @@
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using Case = KvStore.StateMachine.Protos.Commands.GroupCommand.CommandOneofCase;
 
@@ -32,7 +33,9 @@ internal static class DiskReserveRules
         Case.HandOffStep => command.HandOffStep.Finish is not null,
         Case.ChangeClusterMap => command.ChangeClusterMap is { DropKeyspace: not null } or { ConfirmDrop: not null }
             or { HasCommitHandOff: true } or { AbortHandOff: not null } or { HasEndHandOff: true }
-            or { AdoptRanges: not null },
+            or { AdoptRanges: not null }
+            // No deletion is served before this raise.
+            or { RaiseClusterVersion: ClusterVersions.Minimum },
         _ => false,
     };
 

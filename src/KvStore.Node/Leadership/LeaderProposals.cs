@@ -92,7 +92,7 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
     /// <summary>
     /// Proposes the first cluster map, with the newest cluster version that all initial members support. If a member is
     /// unresponsive, the version from its bootstrap handshake is used. If a restart has lost that information, the
-    /// member is assumed to run the first release.
+    /// member is assumed to run the previous release.
     /// </summary>
     private void ProposeFirstMap(ProposalQueue proposals, MonotonicTime now)
     {
@@ -103,7 +103,7 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
         _mapTimeout = now + TimeLimit;
         var first = InitialClusterMap.Build(founding);
         first.ClusterVersion =
-            Math.Min(version ?? foundersVersion() ?? ClusterVersions.First, services.Options.FirstClusterVersionMax);
+            Math.Min(version ?? foundersVersion() ?? ClusterVersions.Minimum, services.Options.FirstClusterVersionMax);
         first.Balancing = services.Options.BalanceNewCluster
             && ClusterFeature.Balancing.IsEnabledAt(first.ClusterVersion);
         first.Standby = services.Options.BootstrapAsStandby && ClusterFeature.Standby.IsEnabledAt(first.ClusterVersion);

@@ -10,6 +10,7 @@ using KvStore.Node.Time;
 using KvStore.Node.Transactions;
 using KvStore.Raft;
 using KvStore.Shared.Versions;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Leadership;
@@ -68,6 +69,8 @@ internal sealed class LeaderTasks : ILeaderTasks
 
     public void Run(MonotonicTime now)
     {
+        if (_services.Map().AwaitsRaise()) return;
+
         // Skip the tasks on a follower to save CPU time, because a follower runs this method twice per log entry.
         // Followers in the meta group still run them, because they record past range moves for the balancer.
         var isLeader = _raft.Role == RaftRole.Leader;

@@ -84,7 +84,7 @@ internal sealed class BootstrapHandshake
         if (lost > ReplicaId.None) _placed(lost);
         else _background.Post(() =>
         {
-            _lowestVersion = Math.Clamp(frame.ClusterVersion, ClusterVersions.First, _lowestVersion);
+            _lowestVersion = Math.Min(frame.ClusterVersion, _lowestVersion);
             if (_silent.Remove(from)) FinishIfAllAnswered();
         });
     }

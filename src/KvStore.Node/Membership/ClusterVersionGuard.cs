@@ -13,8 +13,7 @@ internal sealed class ClusterVersionGuard(NodeId self, TimeSpan silenceMax)
 {
     private readonly SortedDictionary<NodeId, (uint Version, MonotonicTime SaidAt)> _known = [];
 
-    public void Observe(NodeId node, uint version, MonotonicTime now) =>
-        _known[node] = (Math.Max(version, ClusterVersions.First), now);
+    public void Observe(NodeId node, uint version, MonotonicTime now) => _known[node] = (version, now);
 
     /// <summary>The newest version that all these nodes support, or null if one of them has not reported yet.</summary>
     public uint? CommonTo(IEnumerable<NodeId> nodes)
@@ -35,6 +34,8 @@ internal sealed class ClusterVersionGuard(NodeId self, TimeSpan silenceMax)
     /// <param name="now">The current time.</param>
     public string? Refusal(ChangeClusterMap change, ClusterMap map, IEnumerable<NodeId> members, MonotonicTime now)
     {
+        // The handshake refuses a node that lacks the minimum, so a node that is down cannot come to harm.
+        if (change.RaiseClusterVersion <= ClusterVersions.Minimum) return null;
         if (change.RaiseClusterVersion > ClusterVersions.Newest)
             return $"cluster version {change.RaiseClusterVersion} is not supported; the newest supported version is "
                 + $"{ClusterVersions.Newest}";

@@ -134,10 +134,10 @@ internal static class NativeMethodTable
     public static readonly ServiceMethods<ClusterService> Cluster = new(ApiKind.Native,
         binder => V1.Cluster.BindService(binder, null),
         [
-            new(s => s.GetMap, Reads, Discovery, Long, Control, NamedNode),
-            new(s => s.Probe, Reads, Discovery, Long, Control, NamedNode),
-            new(s => s.Status, Reads, AnyAdmin, Long, Control, NamedNode),
-            new(s => s.TransferLeadership, Writes, ClusterAdmin, Long, Control, NamedNode),
+            new(s => s.GetMap, Reads, Discovery, Long, Control, NamedNode) { ServesBeforeRaise = true },
+            new(s => s.Probe, Reads, Discovery, Long, Control, NamedNode) { ServesBeforeRaise = true },
+            new(s => s.Status, Reads, AnyAdmin, Long, Control, NamedNode) { ServesBeforeRaise = true },
+            new(s => s.TransferLeadership, Writes, ClusterAdmin, Long, Control, NamedNode) { ServesBeforeRaise = true },
             new(s => s.Verify, Idempotent, ClusterAdmin, Long, Control, NamedNode),
             new(s => s.RewriteFiles, Idempotent, ClusterAdmin, Long, Control, NamedNode),
         ]);
@@ -152,7 +152,8 @@ internal static class NativeMethodTable
             new(s => s.RemoveNode, Writes, ClusterAdmin, Long, Control, MembershipLeader),
             new(s => s.ReseedReplica, Writes, ClusterAdmin, Long, Control, MembershipLeader),
             new(s => s.ReplaceNode, Writes, ClusterAdmin, Long, Control, MembershipLeader),
-            new(s => s.RaiseClusterVersion, Writes, ClusterAdmin, Long, Control, MembershipLeader),
+            new(s => s.RaiseClusterVersion, Writes, ClusterAdmin, Long, Control, MembershipLeader)
+                { ServesBeforeRaise = true },
         ]);
 
     public static readonly ServiceMethods<RangesService> Ranges = new(ApiKind.Native,
@@ -209,8 +210,8 @@ internal static class NativeMethodTable
     public static readonly ServiceMethods<RecoveryService> Recovery = new(ApiKind.Native,
         binder => V1.Recovery.BindService(binder, null),
         [
-            new(s => s.TakeOver, Writes, RecoveryAdmin, Long, Control, Receiver),
-            new(s => s.ListHeldRanges, Reads, RecoveryAdmin, Long, Control, Receiver),
+            new(s => s.TakeOver, Writes, RecoveryAdmin, Long, Control, Receiver) { ServesBeforeRaise = true },
+            new(s => s.ListHeldRanges, Reads, RecoveryAdmin, Long, Control, Receiver) { ServesBeforeRaise = true },
             new(s => s.ListLostKeys, Reads, ClusterAdmin, Long, Control, Receiver),
             new(s => s.AcceptLoss, Idempotent, ClusterAdmin, Long, Control, Receiver),
         ]);
@@ -218,8 +219,8 @@ internal static class NativeMethodTable
     public static readonly ServiceMethods<UsersService> Users = new(ApiKind.Native,
         binder => V1.Users.BindService(binder, null),
         [
-            new(s => s.SignIn, Reads, Anybody, Long, Control, Receiver),
-            new(s => s.WhoAmI, Reads, AnyUser, Long, Control, Receiver),
+            new(s => s.SignIn, Reads, Anybody, Long, Control, Receiver) { ServesBeforeRaise = true },
+            new(s => s.WhoAmI, Reads, AnyUser, Long, Control, Receiver) { ServesBeforeRaise = true },
             new(s => s.List, Reads, UserAdmin, Long, Listing, Receiver),
             new(s => s.Export, Reads, BackupAdmin, Long, Control, Receiver),
             new(s => s.Initialize, Writes, UserAdmin, Long, Control, Receiver),
@@ -245,15 +246,15 @@ internal static class NativeMethodTable
     public static readonly ServiceMethods<MonitoringService> Monitoring = new(ApiKind.Native,
         binder => V1.Monitoring.BindService(binder, null),
         [
-            new(s => s.Metrics, Reads, AnyAdmin, Long, Control, NamedNode),
+            new(s => s.Metrics, Reads, AnyAdmin, Long, Control, NamedNode) { ServesBeforeRaise = true },
         ]);
 
     public static readonly ServiceMethods<DiagnosticsService> Diagnostics = new(ApiKind.Native,
         binder => V1.Diagnostics.BindService(binder, null),
         [
-            new(s => s.Clock, Reads, AnyAdmin, Long, Control, NamedNode),
-            new(s => s.Events, Reads, AnyAdmin, Long, Control, NamedNode),
-            new(s => s.Inspect, Reads, Inspector, Long, Control, NamedNode),
+            new(s => s.Clock, Reads, AnyAdmin, Long, Control, NamedNode) { ServesBeforeRaise = true },
+            new(s => s.Events, Reads, AnyAdmin, Long, Control, NamedNode) { ServesBeforeRaise = true },
+            new(s => s.Inspect, Reads, Inspector, Long, Control, NamedNode) { ServesBeforeRaise = true },
             new(s => s.Top, Reads, AnyAdmin, Long, Control, NamedNode),
             new(s => s.Sizes, Reads, OnKeys, Long, Listing, NamedNode),
             new(s => s.Slow, Reads, AnyAdmin, Long, Control, NamedNode),

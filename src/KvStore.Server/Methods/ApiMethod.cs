@@ -29,6 +29,12 @@ internal record ApiMethod(string Name, CallEffect Effect, AccessRule Access, Tim
     /// <summary>Whether a call renews or finishes earlier work, so that an overload must not delay it.</summary>
     public bool ContinuesWork { get; init; }
 
+    /// <summary>
+    /// Whether the method is served while the cluster version is below the minimum. Such methods show the cluster's
+    /// status or recover its quorum.
+    /// </summary>
+    public bool ServesBeforeRaise { get; init; }
+
     public BulkLoad Bulk { get; init; }
 
     /// <summary>Whether the handler of a stream closes it when the server stops.</summary>

@@ -88,9 +88,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger logger) : ITranspo
 
     /// <summary>
     /// Returns the cluster version. Nodes that support only older versions are refused, because they could not read the
-    /// log.
+    /// log. So are nodes that lack <see cref="ClusterVersions.Minimum"/>, to which the version is about to rise.
     /// </summary>
-    internal Func<uint> ClusterVersion { get; init; } = static () => ClusterVersions.First;
+    internal Func<uint> ClusterVersion { get; init; } = static () => ClusterVersions.Minimum;
 
     /// <summary>Whether data for a node should be compressed. It is called for each frame that carries data.</summary>
     internal Func<NodeId, bool> CompressesFor { get; init; } = static _ => false;
@@ -246,8 +246,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger logger) : ITranspo
                 + $"{PeerFraming.FormatVersion}";
         if (IsTooOld(hello))
             return $"node {hello.NodeId} supports only cluster version "
-                + $"{Math.Max(hello.ClusterVersion, ClusterVersions.First)}, but the cluster has version "
-                + $"{ClusterVersion()}; upgrade that node";
+                + $"{Math.Max(hello.ClusterVersion, ClusterVersions.First)}, but the cluster requires version "
+                + $"{RequiredVersion}; upgrade that node";
         if (expected != NodeId.None && hello.NodeId != expected.Value)
             return $"expected node {expected} at that address, found node {hello.NodeId}";
         if (hello.ToNodeId != _self.Node.Value)
@@ -259,7 +259,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger logger) : ITranspo
         return hello.Refusal.Length > 0 ? hello.Refusal : null;
     }
 
-    private bool IsTooOld(Hello hello) => Math.Max(hello.ClusterVersion, ClusterVersions.First) < ClusterVersion();
+    private uint RequiredVersion => Math.Max(ClusterVersion(), ClusterVersions.Minimum);
+
+    private bool IsTooOld(Hello hello) => hello.ClusterVersion < RequiredVersion;
 
     private void UpdateLinks()
     {
@@ -389,9 +391,6 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger logger) : ITranspo
                 Handshakes.Refused(hello, _self!.ClusterId.Span, refusal);
                 var other = HelloTo(new NodeId(hello.NodeId));
                 (other.Refusal, other.IsDuplicate) = (refusal, duplicate is not null);
-                // A node of an earlier release ignores the refusal text, and only checks the reply's format version.
-                // Send the cluster version in that field, so that the old node logs a version mismatch.
-                if (IsTooOld(hello)) other.FormatVersion = ClusterVersion();
                 if (IsTooOld(hello) || other.LostReplicaId > 0 || other.IsDuplicate)
                     PeerSockets.SendHello(socket, tls, other);
                 return;

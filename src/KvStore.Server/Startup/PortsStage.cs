@@ -173,7 +173,7 @@ internal sealed class PortsStage : IAsyncDisposable
             // The timeouts scale with the election timeout, because a longer one implies a slower network.
             ConnectTimeout = TimeSpan.FromMilliseconds(Math.Max(500, _options.ElectionTimeoutMinMilliseconds)),
             SilenceMax = TimeSpan.FromMilliseconds(Math.Max(2000, 2 * _options.ElectionTimeoutMaxMilliseconds)),
-            ClusterVersion = () => node()?.Map?.ClusterVersion ?? ClusterVersions.First,
+            ClusterVersion = () => node()?.Map?.ClusterVersion ?? ClusterVersions.Minimum,
             WasRemoved = peer => node()?.Map?.WasRemoved(peer) == true,
             ClientAddressOf = peer => node() is { } own && own.Map?.Find(peer) is { } other
                 ? ClientAddresses.Find(own, other, authority: null) : null,
