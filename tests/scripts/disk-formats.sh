@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs three nodes on the data of release 0.8.0. At cluster version 8, they must detect corruption and write only the
-# formats of that release. After the upgrade, every store must gain its page digests, and corruption must be repaired.
+# Runs three nodes on the data of release 0.8.0. Before the raise of the cluster version, a node must refuse calls and
+# write only the formats of that release. After it, every store must gain page digests and repair corruption.
 # In the keyspace "shop", group 1 has the keys under early/acme/, and group 2 has early/mid/users/1.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
@@ -65,55 +65,53 @@ all_have_digests() {
   for file in cluster/node-*/groups/*/store-*/cpr-checkpoints/*/info.dat.0; do has_digests "$file" || return; done
 }
 
-has_catalog() { compgen -G "cluster/node-$1/groups/1/store-1/index-*[0-9a-f]"; }
 is_ready() { curl --silent --fail-with-body --noproxy '*' --max-time 20 "http://127.0.0.1:$((23259 + $1))/readyz"; }
+is_unready() { [[ $(is_ready "$1") == *"$2"* ]]; }
 
 require_intact() {
   within 180 ctl replica verify
   same "$(ctl scan early/ --keyspace shop)" "$stored" "the records of release 0.8.0"
 }
 
-for node in 1 2 3; do start $node; done
-for node in 1 2 3; do within 180 is_ready $node; done
-stored=$(ctl scan early/ --keyspace shop)
-
-# Complete the first log page of group 1. Its stored index would then suffice to mend the page.
-subject="version 8, a corrupt record"
-quietly ctl bench put --keyspace shop --prefix a/ --value-bytes 524288 --operations 12 --callers 1
-within 180 has_catalog 2
-stop 2
-corrupt_record 2 1 early/acme/files/1
+subject="before the raise, a node without a quorum"
 start 2
-within 180 has_logged 2 "Group 1: .*installed a snapshot"
-! has_logged 2 "rebuilt the corrupt log page" || fail "the node has written placeholders"
-within 180 is_ready 2
-require_intact
-
-subject="version 8, a corrupt WAL"
+within 180 is_unready 2 "the cluster version is 8"
+for command in "get early/acme/files/1 --keyspace shop --consistency stale" "put early/new 1"; do
+  read -ra words <<<"$command"
+  exits_with 5 "$kvctl" --timeout 3s "${words[@]}"
+  matches "$(cat err)" "the cluster version is 8" "the refusal of $command"
+done
 stop 2
 same "$(new_formats_of 2)" "" "the files in new formats"
+
+subject="before the raise, a corrupt WAL"
 flip_first_batches 2
 before=$(checksums_of 2)
 exits_with 1 timeout 180 "$server" --config cluster/node-2.json
 matches "$(cat out err)" "WAL is corrupted .* only from cluster version 9 on.*kvctl node replace 2" "the refusal"
 same "$(checksums_of 2)" "$before" "the files after the refusal"
 flip_first_batches 2
+
+subject="the raise, with a corrupt record on the node that comes last"
+corrupt_record 2 1 early/acme/files/1
+for node in 1 3; do start $node; done
+for node in 1 3; do within 180 is_ready $node; done
 start 2
 within 180 is_ready 2
-
-subject="the upgrade"
-within 180 ctl cluster upgrade
+! has_logged 2 "rebuilt the corrupt log page" || fail "the node has written placeholders"
+stored=$(ctl scan early/ --keyspace shop)
+require_intact
 within 180 all_have_digests
 
 # Group 2 has had no checkpoint but the one for its digests.
-subject="after the upgrade, a corrupt record"
+subject="after the raise, a corrupt record"
 stop 1
 corrupt_record 1 2 early/mid/users/1
 start 1
 within 180 has_logged 1 "Group 2: replica [0-9]+ is intact again, after it fetched 1 records"
 require_intact
 
-subject="after the upgrade, a corrupt WAL and a corrupt meta group"
+subject="after the raise, a corrupt WAL and a corrupt meta group"
 stop 2
 flip_first_batches 2
 flip cluster/node-2/groups/0/store-*/MANIFEST 20
@@ -121,4 +119,4 @@ start 2
 within 180 is_ready 2
 has_logged 2 "The node continues with the intact batches" || fail "the node has not salvaged its WAL"
 require_intact
-echo "= the formats of release 0.8.0 until the upgrade, and the repairs after it"
+echo "= the formats of release 0.8.0 until the raise, and the repairs after it"

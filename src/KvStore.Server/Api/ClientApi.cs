@@ -63,7 +63,7 @@ internal sealed class ClientApi : IDisposable
             _streams,
             _etcd.Calls,
             new ClusterIdCheck(Convert.ToHexStringLower(node.ClusterId.Span), () => node.Map),
-            new MinimumVersionStage(node),
+            new MinimumVersionStage(() => node.Map),
             new CallerStage(access.Gate, access.Callers, _etcd.Callers),
             new ThrottledRequests(access.Gate),
             // The stages of the etcd API already need the keyspace.

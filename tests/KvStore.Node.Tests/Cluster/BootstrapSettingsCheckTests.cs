@@ -142,14 +142,10 @@ public class BootstrapSettingsCheckTests
     [Fact]
     public void A_directory_of_another_node_or_cluster_is_refused()
     {
-        using var cluster = new VirtualCluster(6);
-        // Make the nodes look like the first release. This keeps the cluster at version 1, in which the set of nodes
-        // cannot change.
-        cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
-        foreach (var each in cluster.Nodes) each.Start();
-        cluster.WaitUntilReady();
+        using var cluster = VirtualCluster.Started(6);
+        // At version 1, the set of nodes cannot have changed.
+        cluster.StopAt(version: 1);
         var node = cluster.Nodes[0];
-        node.Crash();
         node.Configure = options => options with { Token = "other", Founders = Moved(options.Founders) };
         Assert.Contains("another cluster", Assert.Throws<NodeStartException>(node.Start).Message,
             StringComparison.Ordinal);
@@ -160,7 +156,7 @@ public class BootstrapSettingsCheckTests
         Assert.Contains("belongs to node 1", Assert.Throws<NodeStartException>(node.Start).Message,
             StringComparison.Ordinal);
         node.Configure = null;
-        node.Start();
+        foreach (var each in cluster.Nodes) each.Start();
         cluster.WaitUntilReady();
     }
 

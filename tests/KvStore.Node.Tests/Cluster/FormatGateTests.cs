@@ -1,6 +1,4 @@
-using KvStore.Raft;
 using KvStore.Shared.Versions;
-using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Node.Tests.Cluster;
@@ -13,10 +11,11 @@ public sealed class FormatGateTests
     public enum Fault { FlippedBatch, DeletedVotes }
 
     [Theory, InlineData(Fault.FlippedBatch), InlineData(Fault.DeletedVotes)]
-    public void Before_the_upgrade_a_node_refuses_a_corrupt_WAL_and_changes_no_file(Fault fault)
+    public void Before_the_raise_a_node_refuses_a_corrupt_WAL_and_changes_no_file(Fault fault)
     {
-        using var cluster = StartedAt(Version - 1);
+        using var cluster = Started();
         var node = StopAndCorrupt(cluster, fault);
+        cluster.StopAt(Version - 1);
         var before = FilesIn(node, "/data");
 
         var refusal = Assert.Throws<NodeStartException>(node.Start).Message;
@@ -28,11 +27,12 @@ public sealed class FormatGateTests
     }
 
     [Theory, InlineData(Fault.FlippedBatch), InlineData(Fault.DeletedVotes)]
-    public void After_the_upgrade_a_node_salvages_its_WAL(Fault fault)
+    public void After_the_raise_a_node_salvages_its_WAL(Fault fault)
     {
-        using var cluster = StartedAt(Version - 1);
-        MemberTests.Change(cluster, new ChangeClusterMap { RaiseClusterVersion = Version });
-        cluster.WaitUntilConverged(GroupId.Meta);
+        using var cluster = Started();
+        cluster.StopAt(Version - 1);
+        foreach (var each in cluster.Nodes) each.Start();
+        cluster.WaitUntilReady();
         var node = StopAndCorrupt(cluster, fault);
 
         node.Start();
@@ -40,8 +40,8 @@ public sealed class FormatGateTests
         Assert.True(node.Node.HasSalvagedWal);
     }
 
-    private static VirtualCluster StartedAt(uint version) => VirtualCluster.Started(1, nodes: 3,
-        options => options with { DataGroups = 1, FirstClusterVersionMax = version });
+    private static VirtualCluster Started() =>
+        VirtualCluster.Started(1, nodes: 3, options => options with { DataGroups = 1 });
 
     private static VirtualNode StopAndCorrupt(VirtualCluster cluster, Fault fault)
     {

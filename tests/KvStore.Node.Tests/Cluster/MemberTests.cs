@@ -2,7 +2,6 @@ using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -37,23 +36,27 @@ public class MemberTests
         for (var i = 0; i < 20; i++) Assert.Equal($"{i}", cluster.Get($"k{i}"));
     }
 
-    /// <summary>A node of an earlier release would stop as soon as the cluster map changed.</summary>
+    /// <summary>A node of the previous release would stop as soon as the version rose.</summary>
     [Fact]
-    public void The_map_does_not_change_while_a_node_of_an_earlier_release_is_in_the_cluster()
+    public void The_version_does_not_rise_while_a_node_of_the_previous_release_is_in_the_cluster()
     {
         using var cluster = new VirtualCluster(7);
         var isOld = true;
-        cluster.Network.Filter = (from, to, frame) =>
-            !isOld || from != new NodeId(3) || EarlierReleases.SayNothingOfVersions(from, to, frame);
+        cluster.Network.Filter = (from, _, frame) =>
+        {
+            if (!isOld || from != new NodeId(3)) return true;
+
+            frame.ClusterVersion = ClusterVersions.Minimum;
+            foreach (var message in frame.Messages) message.ClusterVersion = ClusterVersions.Minimum;
+            return true;
+        };
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();
         cluster.RunFor(TimeSpan.FromSeconds(1));
         Assert.Equal(new NodeId(1), cluster.WaitForLeaderOf(GroupId.Meta).Id);
-        var raise = new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.ChangingMap.Version };
-        Assert.Equal(
-            "the cluster version is 1, but changing nodes or replicas requires version 2: run kvctl cluster upgrade",
-            Refusal(cluster, new ChangeClusterMap { RemoveNode = 1 }));
-        Assert.Equal("node 3 supports only cluster version 1: upgrade that node first", Refusal(cluster, raise));
+        var raise = new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.Newest };
+        Assert.Equal($"node 3 supports only cluster version {ClusterVersions.Minimum}: upgrade that node first",
+            Refusal(cluster, raise));
         Assert.Equal(
             $"cluster version 99 is not supported; the newest supported version is {ClusterVersions.Newest}",
             Refusal(cluster, new ChangeClusterMap { RaiseClusterVersion = 99 }));
@@ -67,7 +70,7 @@ public class MemberTests
         cluster.Nodes[2].Start();
         cluster.WaitUntilReady();
         Change(cluster, raise);
-        Assert.Equal(ClusterFeature.ChangingMap.Version, cluster.Map.ClusterVersion);
+        Assert.Equal(ClusterVersions.Newest, cluster.Map.ClusterVersion);
     }
 
     [Fact]

@@ -1,7 +1,5 @@
 using KvStore.Node.Consensus;
-using KvStore.Node.Peer;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -19,20 +17,16 @@ public sealed class StaleSurvivorTests
     [Fact]
     public void A_survivor_that_missed_the_rise_of_the_cluster_version_still_reconciles()
     {
-        using var cluster = new VirtualCluster(seed: 1, nodes: 5) { Configure = OneGroup };
-        cluster.Network.Filter = AnnounceVersion2;
-        foreach (var node in cluster.Nodes) node.Start();
-        cluster.WaitUntilReady();
+        using var cluster = VirtualCluster.Started(seed: 1, nodes: 5, OneGroup);
         var survivor = FollowerOfAll(cluster);
+        cluster.StopAt(version: 2);
+        foreach (var node in cluster.Nodes.Where(node => node != survivor)) node.Start();
+        cluster.RunUntil(() => cluster.Up.All(node => node.Node.NotReadyReason is null), Limit);
         WithholdEntries(cluster, GroupId.Meta, survivor);
+        survivor.Start();
         cluster.RunFor(TimeSpan.FromSeconds(1));
-        var raised = new TaskCompletionSource<NodeError?>();
-        cluster.WaitForLeaderOf(GroupId.Meta).Node.Writes.ChangeMap(
-            new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.Reconciling.Version }, cluster.SoonEnough,
-            (_, error) => raised.SetResult(error));
-        Assert.Null(cluster.Run(raised.Task));
         var recovery = LoseOtherReplicas(cluster, cluster.Map, survivor);
-        Assert.Equal(ClusterFeature.ChangingMap.Version, survivor.Node.Map!.ClusterVersion);
+        Assert.Equal(2u, survivor.Node.Map!.ClusterVersion);
 
         var behind = Assert.Throws<NodeException>(() => cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
         Assert.Equal(NodeErrorCode.Unavailable, behind.Error.Code);
@@ -98,13 +92,6 @@ public sealed class StaleSurvivorTests
     }
 
     private static NodeOptions OneGroup(NodeOptions options) => options with { DataGroups = 1 };
-
-    private static bool AnnounceVersion2(NodeId from, NodeId to, PeerFrame frame)
-    {
-        frame.ClusterVersion = Math.Min(frame.ClusterVersion, 2);
-        foreach (var message in frame.Messages) message.ClusterVersion = Math.Min(message.ClusterVersion, 2);
-        return true;
-    }
 
     private static VirtualNode FollowerOfAll(VirtualCluster cluster) => cluster.Map.Find(Group)!.Replicas
         .Select(replica => cluster.MachineOf(replica.Node))

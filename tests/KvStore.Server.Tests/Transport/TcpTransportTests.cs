@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using KvStore.Node.Peer;
 using KvStore.Raft;
 using KvStore.Server.Peers;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.Transport;
 
@@ -40,29 +41,27 @@ public sealed class TcpTransportTests
             StringComparison.Ordinal);
     }
 
-    /// <summary>Simulates the handshake of a release that neither sends nor reads version fields.</summary>
-    [Fact]
-    public void A_node_of_an_earlier_release_is_refused_once_the_cluster_has_a_version_that_it_does_not_know()
+    [Theory]
+    [InlineData(ClusterVersions.First, ClusterVersions.Minimum)]
+    [InlineData(ClusterVersions.Newest, ClusterVersions.Newest)]
+    public void A_node_is_refused_if_it_lacks_the_minimum_or_the_current_version(uint current, uint required)
     {
-        var version = 1u;
-        using var a = new End(1, "cluster", clusterVersion: () => version);
+        using var a = new End(1, "cluster", clusterVersion: () => current);
         using var old = new End(2, "cluster");
         a.Start([a, old]);
         old.Start([old]);
         var hello = old.Transport.HelloTo(new NodeId(1));
-        hello.ClusterVersion = 0;
+        hello.ClusterVersion = required;
         Assert.Null(a.Transport.Refusal(hello, new NodeId(2)));
-        version = 2;
-        Assert.Equal(
-            "node 2 supports only cluster version 1, but the cluster has version 2; upgrade that node",
-            a.Transport.Refusal(hello, new NodeId(2)));
+        hello.ClusterVersion--;
 
         using var dialled = new TcpClient();
         dialled.Connect(a.EndPoint);
         var greeting = PeerFraming.Encode(hello);
         dialled.GetStream().Write(greeting);
         Assert.True(new FrameReader(dialled.Client).TryRead(out var answer));
-        Assert.Equal("node 1 uses peer protocol version 2, but this node uses 1",
+        Assert.Equal($"node 2 supports only cluster version {required - 1}, but the cluster requires version "
+            + $"{required}; upgrade that node",
             old.Transport.Refusal(Hello.Parser.ParseFrom(answer), new NodeId(1)));
     }
 

@@ -43,7 +43,7 @@ internal sealed class SimulationRun : IDisposable
         var compresses = WorkloadList.Compresses(options.Workload);
         if (reclaims || compresses) Shape = Shape.ForReclamation();
         if (options.OnlyFaults.Contains(SuspendMachine.FaultName)) Shape = Shape.WithSuspendedClocks();
-        if (options.Upgrades) Shape = Shape.AtVersion(options.OldVersion ?? ClusterVersions.Newest - 1);
+        if (options.Upgrades) Shape = Shape.AtVersion(ClusterVersions.Minimum - 1);
         Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace, options.Encrypts)
         {
             Configure = options.OnOneMachine
@@ -207,6 +207,7 @@ internal sealed class SimulationRun : IDisposable
             node.Clock.StartFrom(new MonotonicTime(Cluster.Random.Between(1_000_000_000, 1_000_000_000_000)));
             Machines.Start(node);
         }
+        if (Options.Upgrades) new RaiseFaults(this).Run();
         new Recovery(this).WaitUntilReady(Cluster.Nodes);
     }
 
