@@ -59,9 +59,7 @@ public sealed class KvNode : IDisposable
         Locks = new LockOperations(_replicas, runtime.Calls, runtime.LockWaits, Reads);
         Users = new UserTableCache(_replicas, Reads, services.Time);
         Backups = new BackupOperations(_replicas, Reads, Writes, HandOffs, Maps);
-        var backups =
-            new BackupCompatibility(runtime.Calls, services.Time, services.Loggers.CreateLogger<KvNode>());
-        Indexes = new IndexOperations(_replicas, Keyspaces, backups, runtime.HandOffWaits, services.WallClock);
+        Indexes = new IndexOperations(_replicas, Keyspaces, runtime.HandOffWaits, services.WallClock);
         IndexQueries = new IndexQueries(Indexes, ConsistentReads);
         IndexVerifier = new IndexVerifier(Indexes, ConsistentReads, Snapshots, Calls);
         LostKeys = new Repair.LostKeyOperations(Keyspaces, Calls);

@@ -123,9 +123,6 @@ internal static partial class NodeLogMessages
     public static partial void ElectionTimeoutShort(ILogger logger, NodeId node, long roundTrip, long timeout,
         long needed);
 
-    [LoggerMessage(490, LogLevel.Warning, "A backup may stop: {Warning}")]
-    public static partial void BackupAtRisk(ILogger logger, string warning);
-
     [LoggerMessage(190, LogLevel.Error,
         "A request ({Operation}) failed with an unexpected {Type}. The node keeps running. Report this as a bug")]
     public static partial void RequestFailed(ILogger logger, Exception exception, string operation, string type);

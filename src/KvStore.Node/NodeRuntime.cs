@@ -89,7 +89,7 @@ internal sealed class NodeRuntime
         }
         var checkpoints = new ReplicaCheckpoints(Registry, maintenance, _background, directory, logger);
         Isolation = new Isolation(options.Id, () => View, RoundTrips);
-        Health = new NodeHealth(options.Id, new PeerReports(RoundTrips), () => View.Map, time);
+        Health = new NodeHealth(options.Id, new PeerReports(), () => View.Map, time);
         WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest)
         {
             Syncs = Health.Syncs, RoundTrips = RoundTrips,
@@ -105,7 +105,7 @@ internal sealed class NodeRuntime
         Admission.CopyLimit.BytesPerSecond = options.CopyBytesPerSecondMax;
         var sender = new SnapshotSender(_background, transport, time, Admission, RoundTrips, random, logger)
         {
-            Memory = Memory, Map = () => View.Map, ServesRequests = () => FormatGate.IsOpen(services.RecordStores),
+            Memory = Memory, ServesRequests = () => FormatGate.IsOpen(services.RecordStores),
         };
         var room = new DiskSpaceGuard(services.FileSystem, options, WalWriter);
         _background.AddTimer(room.RetryWaiting);
@@ -173,7 +173,7 @@ internal sealed class NodeRuntime
         var repairWorker = new TaskWorker("repair", services.Workers, time, failure);
         _repairs = new ReplicaRepairs(
             new RepairServices(repairWorker, _background, maintenance, fetcher, Admission, logger));
-        var substitutes = new RecordSubstitutes(fetcher, () => View.Map, services.Workers, time);
+        var substitutes = new RecordSubstitutes(fetcher, services.Workers, time);
         var corrupt = new CorruptReplicaReplacer(directory, () => View, Calls, removal, _repairs, logger);
         var restart = new IndexPageRestart(options.Id, () => View, RoundTrips, Admission, services.WallClock);
         _logRepairs = new LogRepairs(options, directory, () => View, Calls, WalWriter, repairWorker, _background,

@@ -3,6 +3,7 @@ using KvStore.Metamorphic.Commands;
 using KvStore.Metamorphic.Disturbances;
 using KvStore.Metamorphic.Stack;
 using KvStore.Simulation.World;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Metamorphic;
 
@@ -39,10 +40,8 @@ internal sealed class Comparison(ulong seed, Scenario scenario, Coverage coverag
     {
         using var cluster = new TestCluster(seed)
         {
-            OldVersion = (kind, scenario) switch
-            {
-                (RunKind.Disturbed, Scenario.Updates) => 4, (RunKind.Disturbed, Scenario.Indexes) => 5, _ => null,
-            },
+            OldVersion = kind == RunKind.Disturbed && scenario is Scenario.Updates or Scenario.Indexes
+                ? ClusterVersions.Minimum : null,
         };
         _position = $"start of the {kind} run";
         await cluster.DriveAsync(RunStepsAsync(cluster, kind));

@@ -22,7 +22,7 @@ internal static class MetamorphicCommand
     private static readonly PlantOption Plant = new(Line);
     private static readonly Option<bool>
         TraceOption = Line.Flag("--trace", "Prints every step and disturbance"),
-        UpdatesOption = Line.Flag("--updates", "Adds atomic updates, and an upgrade from cluster version 4"),
+        UpdatesOption = Line.Flag("--updates", "Adds atomic updates, and a cluster upgrade"),
         IndexesOption = Line.Flag("--indexes", "Adds secondary indexes to every seed instead of every fourth");
 
     /// <summary>The other tests of this command. Each runs one seed, and returns its summary or throws.</summary>

@@ -5,8 +5,8 @@ internal enum Scenario
     Standard,
 
     /// <summary>
-    /// Half of the commands are atomic updates. The disturbed run starts at a cluster version without atomic updates,
-    /// so the SDK emulates them until the cluster is upgraded at a random step.
+    /// Half of the commands are atomic updates. The disturbed run starts at the previous cluster version, and is
+    /// upgraded at a random step.
     /// </summary>
     Updates,
 

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using KvStore.Node.Forwarding;
 using KvStore.Node.Peer;
 using KvStore.Simulation.World;
-using KvStore.StateMachine.Placement;
 
 namespace KvStore.Simulation.Tests;
 
@@ -164,26 +163,10 @@ public sealed class ForwardingTests : IDisposable
         Assert.Equal(ForwardingOutcome.Answered, _cluster.Run(running.Task).Outcome);
     }
 
-    [Fact]
-    public void A_cluster_that_may_have_nodes_of_the_previous_release_uses_no_frames()
-    {
-        Start(clusterVersion: 5);
-        Forwarder.TryReach(Target.Id);
-        _cluster.RunFor(Moment);
-
-        Assert.False(Forwarder.TryReach(Target.Id));
-    }
-
-    private void Start(uint clusterVersion)
-    {
-        _cluster = VirtualCluster.Started(seed: 1,
-            configure: options => options with { FirstClusterVersionMax = clusterVersion });
-        foreach (var node in _cluster.Nodes) Serve(node);
-    }
-
     private void Connect()
     {
-        Start(ClusterVersions.Newest);
+        _cluster = VirtualCluster.Started(seed: 1);
+        foreach (var node in _cluster.Nodes) Serve(node);
         _cluster.RunUntil(() => Forwarder.TryReach(Target.Id), Limit);
     }
 

@@ -56,11 +56,10 @@ public sealed record SimulationOptions
     /// <summary>Whether each start of a node has other settings (see <see cref="Running.MixedSettings"/>).</summary>
     public bool MixesSettings { get; init; }
 
-    /// <summary>The cluster starts at <see cref="OldVersion"/>, and is upgraded during the faults.</summary>
+    /// <summary>
+    /// The cluster starts below the minimum version, which it reaches during crashes. It is upgraded during the faults.
+    /// </summary>
     public bool Upgrades { get; init; }
-
-    /// <summary>The cluster version from which a run upgrades, or null for the previous one.</summary>
-    public uint? OldVersion { get; init; }
 
     /// <summary>Whether most client calls go to a node that must forward them over the peer network.</summary>
     public bool Forwards { get; init; }

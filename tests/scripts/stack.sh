@@ -72,8 +72,6 @@ case $* in
     # Some combinations are so rare that new seeds could miss them.
     simulate transactions --from 0 --runs 1 --coverage
     simulate transactions --from "$seed" --runs 6
-    # Cluster version 9 changed how transactions with index queries commit. Three of any seven seeds start below it.
-    simulate transactions --old-version 8 --from "$seed" --runs 7
     ;;
   "search change-feed") simulate change-feed --from "$seed" --runs 4 ;;
   # Consecutive seeds take turns at the three APIs.

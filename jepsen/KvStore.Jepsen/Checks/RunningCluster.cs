@@ -4,7 +4,6 @@ using KvStore.Client.Standby;
 using KvStore.Jepsen.Runs;
 using KvStore.Jepsen.Workloads.Indexes;
 using KvStore.Shared.Checks;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Jepsen.Checks;
 
@@ -48,7 +47,7 @@ internal sealed class RunningCluster(CheckTarget target, string keyspace, bool m
             + $"{(groups == 1 ? "one Raft group" : $"{groups} Raft groups")}"
             + $"{string.Concat(_unresponsive.Order().Select(endpoint => $"; {endpoint} did not respond"))})";
 
-        return (description, await BeginIndexAsync(client, map.ClusterVersion, cancellationToken));
+        return (description, await BeginIndexAsync(client, cancellationToken));
     }
 
     public KvClient CreateClient(KvClientOptions options)
@@ -160,13 +159,8 @@ internal sealed class RunningCluster(CheckTarget target, string keyspace, bool m
 
     /// <summary>Starts the build of the check's index, which the drop of the keyspace removes again.</summary>
     /// <returns>The workloads that can run, depending on whether the cluster has accepted the index.</returns>
-    private async Task<CheckPlan> BeginIndexAsync(KvClient client, int version, CancellationToken cancellationToken)
+    private async Task<CheckPlan> BeginIndexAsync(KvClient client, CancellationToken cancellationToken)
     {
-        // The nodes of such a cluster may not know the call.
-        if (!ClusterFeature.Indexes.IsEnabledAt(version))
-            return CheckPlan.WithoutIndex(
-                $"the cluster version is {version}, and indexes require version {ClusterFeature.Indexes.Version}");
-
         try
         {
             await client.Keyspace(keyspace).Indexes.BeginCreateAsync(SeatWorkload.Index, cancellationToken);

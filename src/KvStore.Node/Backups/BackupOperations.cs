@@ -6,7 +6,6 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Transactions;
 using KvStore.Node.Writes;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.History;
@@ -41,7 +40,6 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
     public async Task<BackupHistoryPosition> HoldAsync(GroupId group, HoldHistory hold, MonotonicTime deadline)
     {
         RequireName(hold.Name);
-        BackupCompatibility.RequireReadable(Require(ClusterFeature.HoldingHistory), hold);
         var result = await ProposeAsync(group, new GroupCommand { HoldHistory = hold }, deadline);
         return result.Status switch
         {
@@ -68,7 +66,7 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
     {
         RequireName(name);
         var command = new GroupCommand { ReleaseHistory = new ReleaseHistory { Name = name } };
-        var map = Require(ClusterFeature.HoldingHistory);
+        var map = Map ?? throw new NodeException(NodeErrorCode.Unavailable, "this node has no cluster map yet");
         var results = await ProposeToAllAsync(Holders(map), command, deadline);
         var isRefused = results.Exists(IsRefused);
         // Repeat the release if a range is moving or has moved. A range that was closed for its move before the release
@@ -114,7 +112,7 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
         RequireAtMost("lease_number", leaseNumber, CounterLimits.LeaseNumberMax);
 
         // A group that the map lacks would keep its low counters.
-        var map = (await maps.ReadAsync(deadline)).Map.Require(ClusterFeature.Restoring);
+        var map = (await maps.ReadAsync(deadline)).Map;
         var command = new GroupCommand
         {
             StartAbove = new()
@@ -144,16 +142,12 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
     /// <summary>Records the completion of a full backup in the cluster map, for monitoring.</summary>
     public Task RecordAsync(DateTimeOffset completed, MonotonicTime deadline)
     {
-        Require(ClusterFeature.RecordedBackups);
         var change = new ChangeClusterMap { RecordBackup = (ulong)completed.ToUnixTimeSeconds() };
         return ProposeAsync(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline);
     }
 
     private bool HasRangeMoved(ClusterMap before) =>
         Map is { } now && before.Ranges.Any(range => now.Find(range.Id)?.Epoch != range.Epoch);
-
-    private ClusterMap Require(ClusterFeature feature) =>
-        Map?.Require(feature) ?? throw new NodeException(NodeErrorCode.Unavailable, "this node has no cluster map yet");
 
     /// <summary>Proposes to all groups at once, so that an unavailable group does not hold back the others.</summary>
     private Task<List<CommandResult>> ProposeToAllAsync(IEnumerable<GroupId> groups, GroupCommand command,

@@ -25,8 +25,8 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
     /// <summary>The size limit of a role, which every checkpoint of the meta group stores.</summary>
     private const int RoleBytesMax = 1 << 20;
 
-    private ClusterMap Map => replicas.View.Map?.Require(ClusterFeature.Standby)
-        ?? throw new NodeException(NodeErrorCode.Unavailable, "this node has no cluster map yet");
+    private ClusterMap Map =>
+        replicas.View.Map ?? throw new NodeException(NodeErrorCode.Unavailable, "this node has no cluster map yet");
 
     /// <summary>Returns the role, including every change that was acknowledged before the call.</summary>
     public async Task<ClusterRoleRecord> ReadRoleAsync(MonotonicTime deadline) =>
@@ -55,8 +55,7 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
             throw NodeException.Invalid("next: expected a greater fence and step 0, or the next step");
         if (Map.Role is { } known && known.Fence == next.Fence && known.Kind != next.Kind)
             throw NodeException.Invalid("next: another kind requires a greater fence");
-        next.IsReplaced = next is { Kind: ClusterRoleKind.ReadOnly, SuccessorClusterId.Length: > 0 }
-            && Map.Supports(ClusterFeature.ReplacedPrimaries);
+        next.IsReplaced = next is { Kind: ClusterRoleKind.ReadOnly, SuccessorClusterId.Length: > 0 };
         await PrepareAsync(change, deadline);
         await CallAsync([(GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { SetRole = change } })], deadline);
         if (next.Step == 0)
@@ -67,8 +66,8 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
     public async Task ReplicateAsync(string keyspace, ulong fence, ulong batch, IEnumerable<ReplicatedRecord> records,
         MonotonicTime deadline)
     {
-        var confirmed = await maps.AskLeaderAsync(deadline);
-        var map = confirmed.Map.Require(ClusterFeature.Standby);
+        var confirmed = await maps.ReadAsync(deadline);
+        var map = confirmed.Map;
         var id = confirmed.RequireKeyspace(keyspace).Id;
         var commands = new List<(GroupId Group, GroupCommand Command)>();
         var (range, previous) = (default(RangeDescriptor), ReadOnlyMemory<byte>.Empty);
@@ -77,7 +76,7 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
             if (range?.Contains(record.Key.Span) != true)
             {
                 range = map.Resolve(id, record.Key.Span)!;
-                commands.Add((range.Group, NewCommand(map, range, fence, batch)));
+                commands.Add((range.Group, NewCommand(range, fence, batch)));
             }
             if (!commands[^1].Command.Replicate.KeepsIds) (record.CreateRevision, record.ModRevision) = (0, 0);
             var limits = CommandLimits.Frozen(range.IsEtcd, map.ClusterVersion);
@@ -94,12 +93,12 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
     public async Task ReplicateLeasesAsync(string keyspace, ulong fence, ulong batch,
         IReadOnlyDictionary<ulong, ulong> ttls, MonotonicTime deadline)
     {
-        var confirmed = await maps.AskLeaderAsync(deadline);
-        var map = confirmed.Map.Require(ClusterFeature.EtcdContinuity);
+        var confirmed = await maps.ReadAsync(deadline);
+        var map = confirmed.Map;
         if (confirmed.FindKeyspace(keyspace) is not { IsEtcd: true } found)
             throw new NodeException(NodeErrorCode.NotFound, $"there is no etcd keyspace '{keyspace}'");
         var range = map.Resolve(found.Id, [])!;
-        var command = NewCommand(map, range, fence, batch);
+        var command = NewCommand(range, fence, batch);
         foreach (var (id, ttl) in ttls)
         {
             if (id == 0 || ttl < LeaseLimits.TimeToLiveMin.TotalMilliseconds || ttl > KeyTtl.MillisecondsMax)
@@ -109,12 +108,12 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
         await CallAsync([(range.Group, command)], deadline);
     }
 
-    private static GroupCommand NewCommand(ClusterMap map, RangeDescriptor range, ulong fence, ulong batch) => new()
+    private static GroupCommand NewCommand(RangeDescriptor range, ulong fence, ulong batch) => new()
     {
         Replicate = new()
         {
             Fence = fence, Batch = batch, RangeId = range.Id.Value, Epoch = range.Epoch,
-            KeepsIds = range.IsEtcd && map.Supports(ClusterFeature.EtcdContinuity),
+            KeepsIds = range.IsEtcd,
         },
     };
 
@@ -130,18 +129,16 @@ internal sealed class StandbyOperations(ReplicaRegistry replicas, GroupCalls cal
             ? "the TTL of a lease is shorter than one second"
         : null;
 
-    private async Task<ClusterMap> NewestMapAsync(MonotonicTime deadline) =>
-        (await maps.AskLeaderAsync(deadline)).Map.Require(ClusterFeature.Standby);
+    private async Task<ClusterMap> NewestMapAsync(MonotonicTime deadline) => (await maps.ReadAsync(deadline)).Map;
 
-    /// <summary>Completes the fields that depend on the cluster version, and prepares the indexes.</summary>
+    /// <summary>Completes the fields that depend on the current role, and prepares the indexes.</summary>
     private async Task PrepareAsync(SetClusterRole change, MonotonicTime deadline)
     {
         var (map, next) = (await NewestMapAsync(deadline), change.Next);
         if (next.Step > 0) next.RestoreLock = map.Role?.RestoreLock ?? "";
         else if (next.RestoreLock.Length > 0) map.Require(ClusterFeature.ClosedRestores);
 
-        if (!map.Supports(ClusterFeature.StandbyQueries)) (next.ConsistentBatch, next.Load) = (0, null);
-        else if (next.Step > 0) next.Load = map.Role?.Load;
+        if (next.Step > 0) next.Load = map.Role?.Load;
         else if (!GroupRole.IsStandby(next)) next.Load = null;
         else if (next.Load is { } load)
             load.KeptIds.Add(map.Keyspaces.Where(keyspace => load.KeptKeyspaces.Contains(keyspace.Name))

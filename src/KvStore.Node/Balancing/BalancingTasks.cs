@@ -1,7 +1,6 @@
 using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Balancing;
@@ -23,7 +22,7 @@ internal sealed class BalancingTasks(GroupReplica replica, DriverServices servic
         if (replica.Group != GroupId.Meta || now < _next) return;
         _next = now + Interval;
         if (raft.Role != RaftRole.Leader) balancer.Resign();
-        if (replica.Machine?.Map is not { } map || !map.Supports(ClusterFeature.Balancing)
+        if (replica.Machine?.Map is not { } map
             || (map.Balancing == BalancingMode.Off && !services.Options.SurveysWhileOff && !balancer.HasReaders
                 && map.Policies.Misplaced.Count == 0))
             return;

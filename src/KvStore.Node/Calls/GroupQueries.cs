@@ -28,25 +28,16 @@ internal static class GroupQueries
         Completion completed) =>
         calls.Query(group, new GroupQuery { InheritedHoldsOfGroup = group.Value }, deadline, completed);
 
-    /// <summary>The response is the group's <see cref="GroupBackups"/>.</summary>
-    public static void ListBackups(this GroupCalls calls, GroupId group, MonotonicTime deadline,
-        Completion completed) =>
-        calls.Query(group, new GroupQuery { BackupsOfGroup = group.Value }, deadline, completed);
-
     /// <summary>Reads the revision of the meta group's cluster map linearizably.</summary>
     public static void ReadMapRevision(this GroupCalls calls, MonotonicTime deadline, Completion completed) =>
         calls.QueryForClient(GroupId.Meta, new GroupQuery { MapRevisionOfLeader = true }, deadline, completed);
 
-    /// <summary>
-    /// Asks the group of a range whether the range's keyspace still exists. A leader that runs release 0.8.0 or earlier
-    /// does not know this query, so it checks the route and leaves the result's flag unset.
-    /// </summary>
+    /// <summary>Asks the group of a range whether the range's keyspace still exists.</summary>
     public static void CheckKeyspace(this GroupCalls calls, RangeDescriptor range, MonotonicTime deadline,
         Completion completed)
     {
         var query = new GroupQuery
         {
-            Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch },
             KeyspaceCheck = new() { GroupId = range.Group.Value, KeyspaceId = range.Keyspace.Value },
         };
         calls.Query(range.Group, query, deadline, completed);
@@ -68,9 +59,8 @@ internal static class GroupQueries
         calls.QueryNode(node, new GroupQuery { EntryFetch = fetch }, deadline, completed);
 
     /// <summary>
-    /// Asks how many voters have stored a committed entry. The response is a <see cref="CopyCount"/>. A leader that
-    /// runs release 0.3.0 does not know this query, so it responds with its list of ranges and leaves the result's flag
-    /// unset.
+    /// Asks how many voters have stored a committed entry. The response is a <see cref="CopyCount"/>. For a removed
+    /// group, the result's flag is unset.
     /// </summary>
     public static void CountCopies(this GroupCalls calls, GroupId group, LogIndex index, MonotonicTime deadline,
         Completion completed) => calls.Query(

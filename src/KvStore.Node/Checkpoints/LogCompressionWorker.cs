@@ -5,7 +5,6 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
 using KvStore.Storage.Engine.LogFiles;
@@ -95,9 +94,7 @@ internal sealed class LogCompressionWorker(Func<NodeView> view, MaintenanceQueue
         var (replica, compressor) = _current.Value;
         try
         {
-            // Until the cluster version rises, the node may return to a release that reads only the first format.
-            return compressor.Step(skippedFiles, view().Map.Supports(ClusterFeature.SmallLogFrames)
-                ? CompressedFormat.SmallFrames : CompressedFormat.WholeBlocks);
+            return compressor.Step(skippedFiles, CompressedFormat.SmallFrames);
         }
         catch (RecordCorruptException corruption)
         {
@@ -138,7 +135,8 @@ internal sealed class LogCompressionWorker(Func<NodeView> view, MaintenanceQueue
     private IEnumerable<(ReplicaApplier Applier, LogCompressor Compressor)> Stores()
     {
         var known = view();
-        if (!known.Map.Supports(ClusterFeature.CompressedLogFiles)) yield break;
+        // Before the raise, the node may still return to a release that cannot read these files.
+        if (known.Map is null || known.Map.AwaitsRaise()) yield break;
         foreach (var replica in known.Replicas)
             if (replica is { Corruption: null, StoppedReason: null }
                 && known.FindApplier(replica.Group) is { Store.Compressor: { } compressor } applier)

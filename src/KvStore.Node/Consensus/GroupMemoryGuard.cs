@@ -42,11 +42,7 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
             _short[decoded.From] = (LevelOf(message.MemoryLevel), Math.Max(0, message.DeletableKeys), now);
         else if (_short.Count > 0) _short.Remove(decoded.From);
         if (decoded.Kind is MessageKind.HeartbeatResponse or MessageKind.AppendEntriesResponse)
-        {
             raft.LimitInFlight(decoded.From, message.InFlightBytesMax > 0 ? message.InFlightBytesMax : long.MaxValue);
-            if (decoded.Kind == MessageKind.HeartbeatResponse || decoded.Reject)
-                services.Snapshots.Observe(decoded.From, message.TakesStatePieces);
-        }
         if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= raft.Term)
             replica.GroupMemoryLevel = LevelOf(message.GroupMemoryLevel);
     }
@@ -58,7 +54,7 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
     /// <remarks>
     /// A replica whose memory is full refuses entries that the leader did not check against its current memory level.
     /// That applies to entries that the leader proposed long ago, and to all entries if the leader ignores this
-    /// replica's level (because the replica is a learner, or the leader runs an earlier release). Entries that the
+    /// replica's level (because the replica is a learner, or its report has not arrived yet). Entries that the
     /// leader did check must be accepted even when memory is full, because they delete keys, compact history and renew
     /// leases.
     /// </remarks>

@@ -1,8 +1,6 @@
 using System.Globalization;
 using KvStore.Node.Startup;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
-using KvStore.StateMachine.Placement;
 using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
 
@@ -17,10 +15,7 @@ internal sealed class PromiseLimit
 {
     private const string FileName = "PROMISE", FirstLine = "kvstore-promise 1";
 
-    /// <summary>
-    /// The limit that a missing file stands for. It also applies while the node may still be downgraded, because
-    /// earlier releases ignore the file, and by default refuse votes for this long after their start.
-    /// </summary>
+    /// <summary>The limit that a missing file stands for.</summary>
     private const uint BaselineMicroseconds = 500_000;
 
     /// <summary>The highest limit, which a corrupt file stands for.</summary>
@@ -30,7 +25,6 @@ internal sealed class PromiseLimit
     private readonly string _directory;
     private readonly ILogger _logger;
     private readonly uint _configured;
-    private readonly uint _limit;
     private MonotonicTime? _lowerAt;
 
     public PromiseLimit(NodeOptions options, DataDirectory directory, IFileSystem fileSystem, MonotonicTime now,
@@ -42,15 +36,14 @@ internal sealed class PromiseLimit
         Earlier = TimeSpan.FromMicroseconds(directory.Groups().Count == 0 ? 0 : stored ?? MicrosecondsMax);
         if (_configured > stored && TryWrite()) stored = _configured;
         else if (stored is null || _configured < stored) _lowerAt = now + Earlier;
-        _limit = Math.Min(_configured, stored ?? MicrosecondsMax);
+        Microseconds = Math.Min(_configured, stored ?? MicrosecondsMax);
     }
 
     /// <summary>The longest promise that a replica on disk may have sent before this start.</summary>
     public TimeSpan Earlier { get; }
 
-    /// <summary>Returns the longest promise that a replica may send. Thread-safe.</summary>
-    public uint MicrosecondsAt(ClusterMap? map) =>
-        map.Supports(ClusterFeature.LongPromises) ? _limit : Math.Min(_limit, BaselineMicroseconds);
+    /// <summary>The longest promise that a replica may send.</summary>
+    public uint Microseconds { get; }
 
     /// <summary>A timer of the background worker, which stores a lower limit once that is safe.</summary>
     public MonotonicTime? LowerWhenDue(MonotonicTime now)

@@ -1,7 +1,6 @@
 using KvStore.Node.Disk;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -88,9 +87,11 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         BatchGroupCommands(commands, now);
         if (batches.Count == 0 && commands.Count == 0) return false;
         if (replica.Machine is { Owned.IsHeld: true }) writer.Date((ulong)wallClock().ToUnixTimeSeconds());
-        if (map() is var known && known.Supports(ClusterFeature.SaturatingVersions))
+        if (map() is { } known)
+        {
             writer.AddClusterVersion(known.ClusterVersion);
-        if (known.Supports(ClusterFeature.AtomicUpdates)) writer.AddValueLimit(valueBytesMax);
+            writer.AddValueLimit(valueBytesMax);
+        }
         stamps?.Stamp(writer, time, now);
 
         var result = raft.Propose(writer.Finish(), now);
@@ -143,14 +144,6 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
             writer.Add(proposal.Command);
             commands.Add(proposal);
         }
-    }
-
-    /// <summary>Returns when an entry was appended, or null if it is not an uncommitted entry of this queue.</summary>
-    public MonotonicTime? AppendedAt(LogIndex index)
-    {
-        foreach (var appended in _appended)
-            if (appended.Index == index) return appended.Times.Appended;
-        return null;
     }
 
     /// <summary>Records that the entries up to this index are durable on this node.</summary>

@@ -40,7 +40,7 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             }
             if (kind == MessageKind.HeartbeatResponse)
             {
-                message.PromiseUs = Math.Min(message.PromiseUs, services.PromiseLimit.MicrosecondsAt(services.Map()));
+                message.PromiseUs = Math.Min(message.PromiseUs, services.PromiseLimit.Microseconds);
                 // No leader may rely on a clock that the operator does not trust. The duration is still sent, because
                 // the leader paces its heartbeats by it.
                 if (!services.Options.LeaseReads) message.ClockDriftPpm = VoterPromise.UnboundedDrift;

@@ -167,10 +167,6 @@ internal sealed class ReplicaDriver
         _returning.Observe(decoded, _raft.Term, _raft.Commit, now);
         if (decoded.Kind == MessageKind.HeartbeatResponse && Replica.Group == GroupId.Meta)
             _leaderTasks.ObserveVersion(from, message.ClusterVersion, now);
-        if (_services.Health.Peers.AreIncomplete
-            && decoded is { Kind: MessageKind.AppendEntriesResponse, Reject: false }
-            && _proposals.AppendedAt(decoded.Index) is { } appended)
-            _services.Health.Peers.Acknowledged(from, now - appended, now);
         _followers.ObserveDisk(decoded.From, message, now);
         _memory.Observe(decoded, message, now);
         if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= _raft.Term)

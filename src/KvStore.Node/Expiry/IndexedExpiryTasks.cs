@@ -86,7 +86,7 @@ internal sealed class IndexedExpiryTasks(GroupReplica replica, ReadPath reads, W
     {
         if (time.Now >= skipped.RetryAt) skipped.Keys.Clear();
 
-        var version = map()?.ClusterVersion ?? ClusterVersions.First;
+        var version = map()?.ClusterVersion ?? ClusterVersions.Minimum;
         var found =
             await FindAsync((records, now) => records.FindDeletion(interval, keysMax, now, version, skipped.Keys));
         return found is var (route, deletion) ? await DeleteAsync(route, deletion, skipped) : null;

@@ -4,7 +4,6 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Transport;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Node.Forwarding;
 
@@ -50,8 +49,7 @@ internal sealed class Forwarder(ReplicaRegistry replicas, RoundTrips roundTrips,
     /// <summary>Returns whether calls to the peer can use frames now, and greets the peer if necessary.</summary>
     public bool TryReach(NodeId peer)
     {
-        if (_host is null || replicas.View.Map is not { } map
-            || !ClusterFeature.ForwardingInFrames.IsEnabledAt(map.ClusterVersion)
+        if (_host is null || replicas.View.Map is null
             || (roundTrips.Distance >= DistanceMax && IsDistant(peer)) || roundTrips.Unresponsive.Contains(peer))
             return false;
         var link = LinkTo(peer);

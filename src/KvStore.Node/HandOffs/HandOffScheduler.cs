@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using KvStore.Node.Replicas;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.HandOffs;
@@ -42,7 +41,7 @@ internal sealed class HandOffScheduler(HandOffServices services, NodeFailure fai
 
     private Func<Task>? FindWork(GroupReplica replica)
     {
-        if (services.View().Map is not { } map || !map.Supports(ClusterFeature.MovingRanges)
+        if (services.View().Map is not { } map || map.AwaitsRaise()
             || (map.HandOffs.Count == 0 && map.Recoveries.Count == 0)) return null;
         return replica is { View.IsLeader: true, StoppedReason: null } ? FindWork(replica, map) : null;
     }

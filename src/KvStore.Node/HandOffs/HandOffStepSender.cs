@@ -86,7 +86,7 @@ internal sealed class HandOffStepSender(GroupReplica leader, HandOffWorker worke
         return RangeList.Parser.ParseFrom(result.Response ?? []);
     }
 
-    /// <summary>Returns null if the group's leader runs a release that cannot count the copies of an entry.</summary>
+    /// <summary>Returns null if the group was removed.</summary>
     public async Task<CopyCount?> CountCopiesAsync(GroupId group, LogIndex index, MonotonicTime until)
     {
         var (result, _) =

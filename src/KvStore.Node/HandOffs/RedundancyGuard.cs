@@ -21,8 +21,6 @@ internal sealed class RedundancyGuard(OutgoingHandOff source, HandOffStepSender 
         var (target, until) = (source.HandOff.TargetGroup, services.Worker.Now + timeLimit);
         for (var pause = FirstPause; CopiesNeeded() is > 1 and var needed; pause += FirstPause)
         {
-            // Skip the check if the target's leader runs release 0.3.0, which cannot count copies. Moves must continue
-            // during a rolling upgrade.
             if (await steps.CountCopiesAsync(target, index, until) is not { } count || count.Copies >= needed) return;
             if (count.Copies + count.LaggingNodes.Count < needed || services.Worker.Now >= until)
                 throw new StepFailedException(StepFailure.Refused,

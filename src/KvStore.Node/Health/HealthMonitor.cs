@@ -78,7 +78,7 @@ internal sealed class HealthMonitor(NodeId self, NodeHealth health, WalWriter wa
 
     private void Judge(MonotonicTime now)
     {
-        var peers = health.Peers.Describe(Others(), now);
+        var peers = health.Peers.Describe(Others());
         var stallDelay = _scheduling.Stalls.TypicalDelay(now);
         // The work that piles up during long stalls keeps the process busy between them, but does not cause them.
         var cpu = stallDelay > TimeSpan.Zero ? 0 : _cpu.Bad.GetValueOrDefault();

@@ -9,7 +9,6 @@ using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Node.Writes;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
@@ -40,8 +39,7 @@ internal sealed class IndexBuilder(ReplicaRegistry replicas, GroupCalls calls, K
     /// <summary>The cluster map, or null unless this node should build indexes.</summary>
     private ClusterMap? LeaderMap => replicas.View.Find(GroupId.Meta) is { View.IsLeader: true, StoppedReason: null }
         && !isStopping() && failure.Exception is null && replicas.View.Map is { } map
-        && (map.Role is null or { Kind: ClusterRoleKind.Primary }
-            || (GroupRole.IsStandby(map.Role) && map.Supports(ClusterFeature.StandbyQueries))) ? map : null;
+        && (map.Role is null or { Kind: ClusterRoleKind.Primary } || GroupRole.IsStandby(map.Role)) ? map : null;
 
     /// <summary>Starts the builds that should be running.</summary>
     public void StartBuilds()

@@ -1,10 +1,8 @@
-using KvStore.Node.Backups;
 using KvStore.Node.Calls;
 using KvStore.Node.Keyspaces;
 using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
@@ -17,27 +15,22 @@ namespace KvStore.Node.Indexes;
 /// Creates, describes and drops indexes. Any node can do so. Once the meta group has recorded a change, the leaders
 /// complete it even if the caller is gone. Each call throws <see cref="NodeException"/>.
 /// </summary>
-internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperations keyspaces,
-    BackupCompatibility backups, HandOffWaits waits, Func<DateTimeOffset> wallClock)
+internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperations keyspaces, HandOffWaits waits,
+    Func<DateTimeOffset> wallClock)
 {
     /// <summary>Declares an index unless it exists, or builds it again if its build has failed.</summary>
     public async Task<IndexDescriptor> CreateAsync(IndexDefinition definition, MonotonicTime deadline,
-        ulong followerFence = 0, IndexOrigin origin = IndexOrigin.New, Action<string>? warn = null)
+        ulong followerFence = 0, IndexOrigin origin = IndexOrigin.New)
     {
         if (IndexRules.Problem(definition) is { } problem)
             throw NodeException.Invalid(problem.Message);
         var name = IndexName.Of(definition);
-        var feature = IndexRules.FeatureOf(definition);
-        var map = (await keyspaces.Maps.ReadAsync(deadline)).Map.Require(feature);
+        var map = (await keyspaces.Maps.ReadAsync(deadline)).Map;
         var existing = name.FindIn(map);
-        var isRestored = origin != IndexOrigin.New && map.Supports(ClusterFeature.EnforcedRebuilds);
+        var isRestored = origin != IndexOrigin.New;
         if (existing is { State: IndexState.Building or IndexState.Ready } && existing.Definition.Equals(definition)
             && !isRestored)
             return existing;
-
-        if (await backups.RequireReadableAsync(map, feature, new KeyspaceId(definition.KeyspaceId), deadline)
-            is { } warning)
-            warn?.Invoke(warning);
 
         var create = new CreateIndex
         {
@@ -62,7 +55,7 @@ internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperatio
     public async Task<IndexDescriptor> DescribeAsync(IndexName name, MonotonicTime deadline,
         MonotonicTime until = default)
     {
-        (await RequireMapAsync(deadline)).RequireIndex(name);
+        (await keyspaces.Maps.ReadAsync(deadline)).RequireIndex(name);
         await waits.WaitAsync(() => name.FindIn(replicas.View.Map)?.State != IndexState.Building, until);
         return await RequireAsync(name, deadline);
     }
@@ -75,7 +68,7 @@ internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperatio
     public async Task<bool> DropAsync(IndexName name, MonotonicTime deadline, MonotonicTime until = default,
         ulong followerFence = 0)
     {
-        if (name.FindIn((await RequireMapAsync(deadline)).Map) is not { } index) return false;
+        if (name.FindIn((await keyspaces.Maps.ReadAsync(deadline)).Map) is not { } index) return false;
         var drop = new KeyspaceDrop { KeyspaceId = index.Id.Value, UnixTimeMs = wallClock().ToUnixTimeMilliseconds() };
         await keyspaces.DropAsync(drop, until, deadline, followerFence);
         return true;
@@ -91,7 +84,7 @@ internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperatio
     /// <summary>Returns a map that can deny the name of an index.</summary>
     public async Task<ConfirmedMap> ConfirmMapAsync(IndexName name, MonotonicTime deadline)
     {
-        var confirmed = await RequireMapAsync(deadline);
+        var confirmed = await keyspaces.Maps.ReadAsync(deadline);
         // The caller has taken the keyspace's id from a cached map.
         return KeyspaceRules.IsGone(confirmed.Map, name.Keyspace) ? throw PendingDenials.Vanished() : confirmed;
     }
@@ -133,14 +126,7 @@ internal sealed class IndexOperations(ReplicaRegistry replicas, KeyspaceOperatio
     public static IEnumerable<IndexDescriptor> Current(ClusterMap? map) =>
         (map?.Indexes ?? []).Where(index => IndexName.Of(index.Definition).FindIn(map) == index);
 
-    private async Task<ConfirmedMap> RequireMapAsync(MonotonicTime deadline)
-    {
-        var confirmed = await keyspaces.Maps.ReadAsync(deadline);
-        confirmed.Map.Require(ClusterFeature.Indexes);
-        return confirmed;
-    }
-
     /// <summary>Returns the index's newest local state, and asks the meta group only to deny it.</summary>
     private async Task<IndexDescriptor> RequireAsync(IndexName name, MonotonicTime deadline) =>
-        name.FindIn(replicas.View.Map) ?? (await RequireMapAsync(deadline)).RequireIndex(name);
+        name.FindIn(replicas.View.Map) ?? (await keyspaces.Maps.ReadAsync(deadline)).RequireIndex(name);
 }

@@ -4,7 +4,6 @@ using KvStore.Node.Keyspaces;
 using KvStore.Node.SnapshotReads;
 using KvStore.Node.Writes;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
@@ -122,8 +121,7 @@ internal sealed class StandbyIndexes(GroupCalls calls, KeyspaceOperations keyspa
     }
 
     private static IEnumerable<IndexDescriptor> Maintained(ClusterMap map) =>
-        !map.Supports(ClusterFeature.StandbyQueries) ? []
-            : map.Indexes.Where(index => index.State is IndexState.Building or IndexState.Ready);
+        map.Indexes.Where(index => index.State is IndexState.Building or IndexState.Ready);
 
     private static KeyspaceId KeyspaceOf(IndexDescriptor index) => new(index.Definition.KeyspaceId);
 

@@ -4,7 +4,6 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
 
@@ -40,8 +39,6 @@ internal sealed class ConfirmedMap
         var message = IndexTarget.Find(Map, name) switch
         {
             not { Tenant: not null } => $"there is no index {name}; kvctl index list shows the indexes",
-            _ when !Map.Supports(ClusterFeature.TenantViews) =>
-                $"there is no index {name}; {ClusterFeature.TenantViews.UpgradeMessage(Map.ClusterVersion)}",
             var view => $"the index {name} is one tenant's view, which can only be queried; use the per-tenant index "
                 + $"{IndexName.Of(view.Index.Definition)} instead",
         };
@@ -73,18 +70,9 @@ internal sealed class ConfirmedMap
         private static readonly NodeError OutdatedMap =
             new(NodeErrorCode.Unavailable, "this node has not received the new cluster map in time");
 
-        /// <summary>
-        /// Asks the meta group, except at cluster versions without keyspaces. Their names never change, and their
-        /// leader may run a release that cannot report its map's revision.
-        /// </summary>
+        /// <summary>Returns a map with every change that was acknowledged before the call.</summary>
         /// <exception cref="NodeException">The meta group did not answer.</exception>
-        public async Task<ConfirmedMap> ReadAsync(MonotonicTime deadline) =>
-            replicas.View.Map is { } map && !map.Supports(ClusterFeature.Keyspaces) ? new(map)
-                : await AskLeaderAsync(deadline);
-
-        /// <summary>Asks the meta group at any cluster version, because this node may have missed an upgrade.</summary>
-        /// <exception cref="NodeException">The meta group did not answer.</exception>
-        public async Task<ConfirmedMap> AskLeaderAsync(MonotonicTime deadline)
+        public async Task<ConfirmedMap> ReadAsync(MonotonicTime deadline)
         {
             var answer = await CallTasks.AskAsync(completed => calls.ReadMapRevision(deadline, completed));
             return await waits.WaitAsync(() => replicas.View.Map?.Revision >= answer.Revision.Value, deadline)

@@ -1,6 +1,5 @@
 using KvStore.Node.Calls;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Keyspaces;
@@ -13,7 +12,6 @@ internal static class EtcdPlacement
     /// <summary>Prefers the nodes that respond, unless they are too few for all replicas of a group.</summary>
     public static async Task<IReadOnlyList<ulong>> ChooseNodesAsync(GroupCalls calls, ClusterMap map, MonotonicTime now)
     {
-        if (!map.Supports(ClusterFeature.Etcd)) return [];
         var responding = await Task.WhenAll(map.Nodes.Where(GroupChanges.CanHost).Select(asked =>
         {
             var done = new TaskCompletionSource<NodeId>(TaskCreationOptions.RunContinuationsAsynchronously);

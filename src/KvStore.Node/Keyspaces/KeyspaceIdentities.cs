@@ -98,7 +98,7 @@ internal sealed class KeyspaceIdentities(ReplicaRegistry replicas, ConfirmedMap.
     }
 
     private async Task<KeyspaceIdentity?> AskMetaGroupAsync(string name, MonotonicTime deadline) =>
-        KeyspaceIdentity.Find((await maps.AskLeaderAsync(deadline)).Map, name);
+        KeyspaceIdentity.Find((await maps.ReadAsync(deadline)).Map, name);
 
     /// <summary>Whether the range's group has proved in time that the keyspace exists.</summary>
     private async Task<bool> ConfirmsAsync(RangeDescriptor range, MonotonicTime deadline)

@@ -3,7 +3,6 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -47,7 +46,7 @@ public sealed class KeyspaceOperations
         ArgumentNullException.ThrowIfNull(wanted);
         if (KeyspaceRules.NameRefusal(wanted.Name) is { } reason)
             throw NodeException.Invalid(reason.Message);
-        var system = Map.Require(ClusterFeature.Keyspaces).Resolve(KeyspaceId.System, default)!.Group;
+        var system = Map.Resolve(KeyspaceId.System, default)!.Group;
         var holds = await AskAsync(completed => _calls.ReadInheritedHolds(system, deadline, completed));
         wanted = wanted.Clone();
         (wanted.Origin ??= new()).Holds.Add(KeyspaceOrigin.Parser.ParseFrom(holds.Response ?? []).Holds);
@@ -96,9 +95,6 @@ public sealed class KeyspaceOperations
     {
         ArgumentNullException.ThrowIfNull(policy);
         if (PolicyRules.FormatProblem(policy) is { } problem) throw NodeException.Invalid(problem);
-        // Check the cluster version here, because a leader that runs an earlier release would not know that it must
-        // refuse the change.
-        Map.Require(ClusterFeature.Regions);
         var placement = new SetPlacement { Id = id.Value, Placement = policy.ToRecord() };
         await ChangeAsync(new() { PlaceKeyspace = placement, FollowerFence = followerFence }, deadline);
         var (map, keyspace) = FindLive(id);
@@ -115,10 +111,9 @@ public sealed class KeyspaceOperations
     }
 
     /// <summary>Raises or disarms an alarm of the etcd API, and returns when every reachable node knows it.</summary>
-    /// <exception cref="NodeException">The cluster version is too old, or the meta group did not answer.</exception>
+    /// <exception cref="NodeException">The meta group did not answer.</exception>
     public async Task SetAlarmAsync(SetSpaceAlarm alarm, MonotonicTime deadline)
     {
-        Map.Require(ClusterFeature.SpaceAlarms);
         await ChangeAsync(new() { SetSpaceAlarm = alarm }, deadline);
         await AnnounceAsync(Map, deadline);
     }
@@ -157,7 +152,6 @@ public sealed class KeyspaceOperations
     /// <summary>Proposes a change of the cluster map, and waits until this node's map includes it.</summary>
     internal async Task<KeyspaceId> ChangeAsync(ChangeClusterMap change, MonotonicTime deadline)
     {
-        Map.Require(ClusterFeature.Keyspaces);
         var result = await CallAsync(GroupId.Meta, KeyspaceProposals.ForMap(change), deadline);
         if (result.Status != CommandStatus.Ok) throw new NodeException(NodeError.OfRefusedChange(result));
         await Maps.ReadAsync(deadline).AfterEffect();
@@ -178,8 +172,8 @@ public sealed class KeyspaceOperations
                 .Select(group => CallAsync(group, new GroupCommand { SetKeyspaceQuota = quota }, deadline)));
 
     /// <summary>
-    /// Waits until every node has the map, so that they can route calls without the meta group. Clients of release
-    /// 0.8.0 and earlier also deny a keyspace that is missing from their map. A node that does not respond is ignored.
+    /// Waits until every node has the map, so that they can route calls without the meta group. A node that does not
+    /// respond is ignored.
     /// </summary>
     private Task AnnounceAsync(ClusterMap map, MonotonicTime deadline)
     {

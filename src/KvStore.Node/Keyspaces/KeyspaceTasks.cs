@@ -37,7 +37,7 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
     public void Run(RaftNode raft, MonotonicTime now)
     {
         if (now < _next || raft.Role != RaftRole.Leader || replica.Machine is not { } machine
-            || currentMap() is not { } map || !map.Supports(ClusterFeature.Keyspaces))
+            || currentMap() is not { } map)
             return;
         _next = now + Interval;
         foreach (var (step, until) in _sent)
@@ -67,7 +67,7 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
             {
                 KeyspaceId = keyspace.Id.Value, UnixSecond = (ulong)drop.UnixTimeMs / 1000,
                 WaitsForBackups = now < _timeLimit[keyspace.Id],
-                WaitsForQueries = keyspace.Id.IsIndex && map.Supports(ClusterFeature.DropsAwaitQueries),
+                WaitsForQueries = keyspace.Id.IsIndex,
                 ReportsUse = map.Groups.Any(group => group.EtcdKeyspace == keyspace.Id),
             };
             foreach (var group in KeyspaceChanges.PendingGroups(map, keyspace))

@@ -4,7 +4,6 @@ using KvStore.Node.Keyspaces;
 using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Placement;
@@ -78,9 +77,8 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
     /// Returns a command that advances an empty etcd keyspace to revision 1, or null if none is needed. After an
     /// upgrade, any log entry has that effect, but an idle group would not write one by itself.
     /// </summary>
-    private CompactRange? StartEtcd(OwnedRange owned) =>
+    private static CompactRange? StartEtcd(OwnedRange owned) =>
         owned is { Descriptor.IsEtcd: true, Store.Revision.Value: 0 } && EtcdRevisions.MaySkipRevision(owned.Held)
-        && services.Map().Supports(ClusterFeature.Etcd)
             ? new CompactRange { RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch } : null;
 
     /// <summary>
@@ -104,13 +102,8 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
         var first = InitialClusterMap.Build(founding);
         first.ClusterVersion =
             Math.Min(version ?? foundersVersion() ?? ClusterVersions.Minimum, services.Options.FirstClusterVersionMax);
-        first.Balancing = services.Options.BalanceNewCluster
-            && ClusterFeature.Balancing.IsEnabledAt(first.ClusterVersion);
-        first.Standby = services.Options.BootstrapAsStandby && ClusterFeature.Standby.IsEnabledAt(first.ClusterVersion);
-        // Leave out the regions if the cluster version does not support them, because earlier releases would not store
-        // them. The nodes publish their regions after the upgrade.
-        if (!ClusterFeature.Regions.IsEnabledAt(first.ClusterVersion))
-            foreach (var node in first.Nodes) node.Region = "";
+        first.Balancing = services.Options.BalanceNewCluster;
+        first.Standby = services.Options.BootstrapAsStandby;
         Propose(proposals, new GroupCommand { InitializeCluster = first }, now);
     }
 

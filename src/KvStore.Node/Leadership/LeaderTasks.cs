@@ -9,7 +9,6 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -110,7 +109,7 @@ internal sealed class LeaderTasks : ILeaderTasks
         if (_services.Map() is not { } map)
             return new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet");
         if (change.ChangeCase != ChangeClusterMap.ChangeOneofCase.RaiseClusterVersion)
-            return map.Check(FeatureOf(change)) ?? _placement.Refusal(change, map, now);
+            return _placement.Refusal(change, map, now);
         return _versions.Refusal(change, map, _raft.Configuration.Members().Select(NodeOf), now) is { } refusal
             ? new NodeError(NodeErrorCode.FailedPrecondition, refusal) : null;
     }
@@ -118,16 +117,7 @@ internal sealed class LeaderTasks : ILeaderTasks
     public NodeError? CheckReplaceable(NodeId node, MonotonicTime now) => _services.Map() switch
     {
         null => new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet"),
-        var map => map.Check(ClusterFeature.ChangingMap) ?? _placement.CheckReplaceable(map, node, now),
-    };
-
-    private static ClusterFeature FeatureOf(ChangeClusterMap change) => change switch
-    {
-        { CreateIndex: not null } or { SetIndexProgress: not null } => ClusterFeature.Indexes,
-        { SetLeaderEviction: not null } => ClusterFeature.EvictingLeaders,
-        { PlaceKeyspace: not null } => ClusterFeature.Regions,
-        { BeginHandOff: not null } or { BeginMerge: not null } => ClusterFeature.MovingRanges,
-        _ => ClusterFeature.ChangingMap,
+        var map => MinimumVersionRaise.RefusalAt(map) ?? _placement.CheckReplaceable(map, node, now),
     };
 
     private NodeId NodeOf(ReplicaId member) =>

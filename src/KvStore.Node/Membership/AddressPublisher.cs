@@ -1,7 +1,6 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Time;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -25,10 +24,8 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
     /// </summary>
     public void Compare(ClusterMap map)
     {
-        if (options.Own is not { } own || !map.Supports(ClusterFeature.ChangingMap)
-            || map.Find(own.Id) is not { } known
-            || (NewLocation(map, own, known) ?? NewAddresses(map, own, known) ?? NewCapacity(map, known))
-                is not { } change
+        if (options.Own is not { } own || map.AwaitsRaise() || map.Find(own.Id) is not { } known
+            || (NewLocation(own, known) ?? NewAddresses(own, known) ?? NewCapacity(known)) is not { } change
             || Interlocked.Exchange(ref _isTelling, 1) != 0)
             return;
         calls.Call(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, time.Now + AnswerTime,
@@ -39,33 +36,32 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
     /// Returns the change that updates this node's region and zone, or null if none is needed. An empty setting keeps
     /// the stored value, because a node needs these settings only to join.
     /// </summary>
-    private static ChangeClusterMap? NewLocation(ClusterMap map, InitialNode own, NodeDescriptor known)
+    private static ChangeClusterMap? NewLocation(InitialNode own, NodeDescriptor known)
     {
         var region = own.Region.Length > 0 ? own.Region : known.Region;
         var zone = own.Zone.Length > 0 ? own.Zone : known.Zone;
-        return !map.Supports(ClusterFeature.Regions) || (region, zone) == (known.Region, known.Zone) ? null
+        return (region, zone) == (known.Region, known.Zone) ? null
             : new() { SetNodeLocation = new() { NodeId = own.Id.Value, Region = region, Zone = zone } };
     }
 
-    private ChangeClusterMap? NewCapacity(ClusterMap map, NodeDescriptor known)
+    private ChangeClusterMap? NewCapacity(NodeDescriptor known)
     {
         var groups = options.Memory.GroupsMax < GroupChanges.DataGroupsMax ? options.Memory.GroupsMax : 0;
-        return !map.Supports(ClusterFeature.NodeCapacity) || groups == known.GroupsMax ? null
+        return groups == known.GroupsMax ? null
             : new() { SetNodeCapacity = new() { NodeId = known.Id.Value, GroupsMax = (uint)groups } };
     }
 
-    private ChangeClusterMap? NewAddresses(ClusterMap map, InitialNode own, NodeDescriptor known)
+    private ChangeClusterMap? NewAddresses(InitialNode own, NodeDescriptor known)
     {
-        var etcdPorts = map.Supports(ClusterFeature.Etcd) ? options.EtcdPorts : "";
         if ((known.ClientAddress, known.PeerAddress, known.EtcdPorts)
-            == (own.ClientAddress, own.PeerAddress, etcdPorts))
+            == (own.ClientAddress, own.PeerAddress, options.EtcdPorts))
             return null;
         return new()
         {
             SetNodeAddresses = new()
             {
                 NodeId = own.Id.Value, ClientAddress = own.ClientAddress, PeerAddress = own.PeerAddress,
-                EtcdPorts = etcdPorts,
+                EtcdPorts = options.EtcdPorts,
             },
         };
     }

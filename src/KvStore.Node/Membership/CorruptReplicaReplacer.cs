@@ -3,7 +3,6 @@ using KvStore.Node.Repair;
 using KvStore.Node.Replicas;
 using KvStore.Node.Startup;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.FileSystem;
@@ -30,25 +29,21 @@ internal sealed class CorruptReplicaReplacer(
     private readonly HashSet<GroupId> _named = [];
     private readonly HashSet<ReplicaId> _logged = [];
 
-    /// <returns>
-    /// The time of the next check, or null while the cluster version does not allow membership changes.
-    /// </returns>
+    /// <returns>The time of the next check, or null while the node has no map of the minimum version.</returns>
     public MonotonicTime? RepairReplicas(MonotonicTime now)
     {
         var known = view();
-        if (known.Map is not { } map || !map.Supports(ClusterFeature.ChangingMap)) return null;
+        if (known.Map is not { } map || map.AwaitsRaise()) return null;
         _named.RemoveWhere(map.WasRemoved);
         foreach (var held in known.Replicas)
             if (held.StoppedReason is not null && held.Id != ReplicaId.None && map.WasRemoved(held.Group))
                 removal.Begin(held);
-        var fetchesRecords = map.Supports(ClusterFeature.FetchedRecords);
         foreach (var group in map.Groups)
         {
             var held = known.Find(group.Id);
             if (held is not null) Name(held);
             if (held is { StoppedReason: null }) LogCorruption(held);
-            if (held is { Corruption: not null, StoppedReason: null }
-                && (!fetchesRecords || held.CorruptionReports.NeedsRebuild))
+            if (held is { Corruption: not null, StoppedReason: null } && held.CorruptionReports.NeedsRebuild)
                 Rebuild(held, now);
             if (group.Id == GroupId.Meta) continue;
             if (held is { StoppedReason: not null } && !directory.Removed.Has(held.Id))
@@ -59,7 +54,7 @@ internal sealed class CorruptReplicaReplacer(
                 if ((kept.Kind == ReplicaKind.Voter || kept.IsReadReplica) && directory.Removed.Has(kept.Id))
                     Ask(group.Id, kept.Id, NodeId.None, now);
         }
-        if (fetchesRecords) repairs.StartDue(known);
+        repairs.StartDue(known);
         return now + Interval;
     }
 

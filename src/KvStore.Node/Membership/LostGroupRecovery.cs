@@ -2,7 +2,6 @@ using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Writes;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.Placement;
@@ -13,8 +12,8 @@ namespace KvStore.Node.Membership;
 /// <summary>Creates a replica that can take over a group that has lost all its voters.</summary>
 /// <remarks>
 /// The group must exist again, because lease ids, commit records and range moves refer to it, and because the other
-/// groups wait for it when they reconcile after a recovery. This class uses only commands of cluster version 3, because
-/// a cluster cannot be upgraded while one of its nodes is lost.
+/// groups wait for it when they reconcile after a recovery. This class uses only commands of the minimum cluster
+/// version, because a cluster cannot be upgraded further while one of its nodes is lost.
 /// <para>
 /// The replica's first entries recreate the group's abandoned ranges above the lost revisions. A range that is still
 /// arriving is left to its hand-off, whose source may have the keys.
@@ -28,7 +27,7 @@ internal static class LostGroupRecovery
     /// </summary>
     public static bool CanRestart(ClusterMap map, GroupId id, QuorumRecovery recovery,
         IReadOnlyCollection<string> abandoned) =>
-        map.Supports(ClusterFeature.Reconciling) && id != GroupId.Meta && map.Find(id) is { } group
+        id != GroupId.Meta && map.Find(id) is { } group
         && group.Replicas.All(replica => replica.Kind == ReplicaKind.Learner || IsLost(replica, map, recovery))
         && KeyspacesOf(map, id).All(keyspace =>
             keyspace.Drop is not null || keyspace.Id.IsIndex || abandoned.Contains(keyspace.Name));
@@ -48,7 +47,6 @@ internal static class LostGroupRecovery
         if (newest is not null && newest.Node != self)
             throw new NodeException(NodeErrorCode.FailedPrecondition,
                 $"node {newest.Node} has the newest replica of the group and must take it over");
-        if (recovery.LostNodes.Count == 0) map.Require(ClusterFeature.RecoveryAfterReplacement);
         var wasReplaced = group.Voters.Any(voter => !recovery.LostNodes.Contains(voter.Node));
         var mark = wasReplaced ? recovery with { LostVoter = group.Voters.Max(voter => voter.Id) } : recovery;
         await ChangeMapAsync(ForcedReconfiguration.MarkOf(mark).ChangeClusterMap);

@@ -3,7 +3,6 @@ using KvStore.Node.Consensus;
 using KvStore.Node.Repair;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using StepKind = KvStore.Raft.ConfigurationChange.StepKind;
@@ -55,9 +54,7 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
         _reports.Run(raft, now);
         if (replica.Corruption is not null && TryResign(raft, now)) return;
         if (_eviction.TryRun(raft, _marks, now)) return;
-        if (services.Map() is not { } map || !map.Supports(ClusterFeature.ChangingMap)
-            || map.Find(replica.Group) is not { } group)
-            return;
+        if (services.Map() is not { } map || map.Find(replica.Group) is not { } group) return;
         var (committed, index) = (raft.ConfigurationAt(raft.Commit), raft.ConfigurationIndexAt(raft.Commit).Value);
         // Make one change at a time, because an uncommitted configuration may still be truncated.
         if (!ReferenceEquals(committed, raft.Configuration) || committed.IsJoint) return;

@@ -3,7 +3,6 @@ using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -39,7 +38,7 @@ internal sealed class PlacementTasks(GroupReplica replica, DriverServices servic
         _balancing.Run(raft, now);
         if (replica.Group != GroupId.Meta || now < _next || raft.Role != RaftRole.Leader) return;
         _next = now + Interval;
-        if (replica.Machine?.Map is not { } map || !map.Supports(ClusterFeature.ChangingMap)) return;
+        if (replica.Machine?.Map is not { } map) return;
         _seenMembers.UnionWith(map.Find(GroupId.Meta)!.Replicas);
         _seenMembers.RemoveWhere(map.IsLost);
         if (map.Revision == _proposedAt

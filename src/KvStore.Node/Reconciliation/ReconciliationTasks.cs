@@ -1,7 +1,6 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -47,8 +46,7 @@ internal sealed class ReconciliationTasks(GroupReplica replica, GroupCalls calls
             Call(replica.Group, new() { ResumeRequests = new() { RecoveryId = agenda.RecoveryId } }, deadline);
         // Start a reconciliation if the map lists more recoveries than this group has reconciled. This covers
         // recoveries that took place before the cluster version allowed reconciliation.
-        if (map() is { Recoveries.Count: var recoveries } current && current.Supports(ClusterFeature.Reconciling)
-            && recoveries > agenda.Recoveries)
+        if (map() is { Recoveries.Count: var recoveries } && recoveries > agenda.Recoveries)
             Call(replica.Group, new() { Recheck = new() { Recoveries = (uint)recoveries } }, deadline);
     }
 

@@ -3,7 +3,6 @@ using KvStore.Node.Indexes;
 using KvStore.Node.Keyspaces;
 using KvStore.Node.Peer;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
@@ -22,7 +21,7 @@ internal sealed class LostKeyOperations(KeyspaceOperations keyspaces, GroupCalls
     public async Task<(LostRecordPage Page, ClusterMap Map)> ListAsync(LostRecordQuery query, MonotonicTime deadline)
     {
         var group = new GroupId(query.GroupId);
-        var map = (await keyspaces.Maps.ReadAsync(deadline)).Map.Require(ClusterFeature.LostKeys);
+        var map = (await keyspaces.Maps.ReadAsync(deadline)).Map;
         if (map.Find(group) is null) throw new NodeException(NodeErrorCode.NotFound, $"there is no group {group}");
 
         var result = await CallTasks.AskAsync(

@@ -3,14 +3,12 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
-using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Repair;
 
 /// <summary>Fetches a record that apply has failed to read, while the apply worker waits. Thread-safe.</summary>
-internal sealed class RecordSubstitutes(RecordFetcher fetcher, Func<ClusterMap?> map, IWorkerHost host,
+internal sealed class RecordSubstitutes(RecordFetcher fetcher, IWorkerHost host,
     ITimeSource time)
 {
     /// <summary>The wait is limited, because the other groups of the apply worker wait too.</summary>
@@ -21,7 +19,7 @@ internal sealed class RecordSubstitutes(RecordFetcher fetcher, Func<ClusterMap?>
     public byte[]? Fetch(GroupReplica replica, RecordCorruptException failure)
     {
         replica.ReportCorruption(failure);
-        if (failure.Id is not { } id || !map().Supports(ClusterFeature.FetchedRecords)) return null;
+        if (failure.Id is not { } id) return null;
 
         var (peers, end) = (fetcher.PeersOf(replica), time.Now + WaitMax);
         for (var roundsLeft = (int)(WaitMax / Pause); roundsLeft > 0 && time.Now < end; roundsLeft--)

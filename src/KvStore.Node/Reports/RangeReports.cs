@@ -6,7 +6,6 @@ using KvStore.Node.Measures;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -44,10 +43,7 @@ public sealed class RangeReports
         var (answers, left) = (new GroupStatistics[map.Groups.Count], map.Groups.Count);
         foreach (var (index, group) in map.Groups.Index())
         {
-            // Skip the request if the cluster version is too low, because a node of an earlier release would misread it
-            // as a range check.
-            if (!map.Supports(ClusterFeature.MovingRanges)) Answered(index, null);
-            else _calls.ReadStatistics(group.Id, deadline,
+            _calls.ReadStatistics(group.Id, deadline,
                 (_, result, error) => Answered(index, error is null ? result.Response : null));
         }
 

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using KvStore.Node.Backups;
 using KvStore.Node.Calls;
 using KvStore.Node.Keyspaces;
 using KvStore.Node.Peer;
@@ -68,7 +67,7 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
         Kind.InheritedHoldsOfGroup => reads.InspectAsync(new GroupId(query.InheritedHoldsOfGroup),
             ReadConsistency.Linearizable, static (machine, _) => ListInheritedHolds(machine), CancellationToken.None),
         Kind.BackupsOfGroup => reads.InspectAsync(new GroupId(query.BackupsOfGroup), ReadConsistency.Linearizable,
-            static (machine, _) => BackupCompatibility.ListBackups(machine), CancellationToken.None),
+            static (machine, _) => ListBackups(machine), CancellationToken.None),
         Kind.RangesOfGroup => ListRangesAsync(new GroupId(query.RangesOfGroup)),
         Kind.KeyRead => keyReads.ServeAsync(query.KeyRead),
         Kind.GroupRevisions => keyReads.ServeAsync(query.GroupRevisions),
@@ -107,6 +106,21 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
         {
             Response = new KeyspaceOrigin { Holds = { holds } }.ToByteArray(),
         };
+    }
+
+    /// <summary>A node of release 0.9.0 asks for the running backups before it creates a per-tenant index.</summary>
+    private static CommandResult ListBackups(GroupStateMachine machine)
+    {
+        var listed = new GroupBackups();
+        foreach (var range in machine.Owned.All.DistinctBy(range => range.Descriptor.Keyspace))
+        {
+            var keyspace = range.Descriptor.Keyspace.Value;
+            listed.KeyspaceIds.Add(keyspace);
+            listed.Backups.Add(range.Held.Holds.Where(hold => !hold.IsLost).Select(hold =>
+                new RunningBackup { Name = hold.Name, KeyspaceId = keyspace, ReadableVersion = hold.ReadableVersion }));
+        }
+
+        return new CommandResult(CommandStatus.Ok, default) { Response = listed.ToByteArray() };
     }
 
     private ValueTask<CommandResult> CheckRangeAsync(GroupQuery check)

@@ -4,8 +4,6 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Encryption;
 using KvStore.Storage.Engine;
@@ -108,10 +106,10 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
     }
 
     /// <summary>Treats the page like one that a read has failed on, unless the replica has no peers.</summary>
-    private string RepairPages(GroupReplica replica)
+    private static string RepairPages(GroupReplica replica)
     {
         var isAlone = replica.View.Configuration.Voters.All(voter => voter == replica.Id);
-        if (isAlone || !view().Map.Supports(ClusterFeature.ChangingMap)) return RebuildPages;
+        if (isAlone) return RebuildPages;
 
         replica.ReportCorruption(
             new RecordCorruptException(CorruptPage) { IsConfined = true, IsRepairedByReopening = true });
@@ -119,14 +117,11 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
     }
 
     /// <summary>Marks the replica as corrupt, which starts its repair, and returns the remedy.</summary>
-    private string RepairRecords(GroupReplica replica)
+    private static string RepairRecords(GroupReplica replica)
     {
-        var fetchesRecords = view().Map.Supports(ClusterFeature.FetchedRecords);
-        var isAlone = replica.View.Configuration.Voters.All(voter => voter == replica.Id);
-        if (fetchesRecords || (!isAlone && view().Map.Supports(ClusterFeature.ChangingMap)))
-            replica.ReportCorruption(new RecordCorruptException(CorruptLog) { IsConfined = true });
+        replica.ReportCorruption(new RecordCorruptException(CorruptLog) { IsConfined = true });
 
-        if (!fetchesRecords) return Reseed(replica);
+        var isAlone = replica.View.Configuration.Voters.All(voter => voter == replica.Id);
         return isAlone ? "The group has no other replica. `kvctl replica lost-keys` lists the keys that are lost."
             : "The node fetches the corrupt records from the other replicas of the group.";
     }
@@ -140,8 +135,6 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
     {
         if (replica.View.Configuration.Voters.All(voter => voter == replica.Id))
             return "The group has no other replica. Do not restart the node. Take a backup, or restore an earlier one.";
-        if (!view().Map.Supports(ClusterFeature.ChangingMap))
-            return "Run `kvctl cluster upgrade`, after which the cluster rebuilds the replica.";
         var reseed = new ReseedReplica { GroupId = replica.Group.Value, ReplicaId = replica.Id.Value };
         calls.Call(
             GroupId.Meta, new GroupCommand { ChangeClusterMap = new ChangeClusterMap { ReseedReplica = reseed } },

@@ -4,7 +4,6 @@ using KvStore.Node.Routing;
 using KvStore.Node.Transactions;
 using KvStore.Node.Writes;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -167,7 +166,5 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
     }
 
     private ClusterMap RequireMap() =>
-        replicas.View.Map is not { } map ? throw new NodeException(NodeErrorCode.Unavailable,
-            "this node has no cluster map yet")
-        : map.Require(ClusterFeature.Snapshots, FeatureChecks.OutdatedMapDelay);
+        replicas.View.Map ?? throw new NodeException(NodeErrorCode.Unavailable, "this node has no cluster map yet");
 }

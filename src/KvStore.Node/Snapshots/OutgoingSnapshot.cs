@@ -6,8 +6,6 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Transport;
 using KvStore.Raft;
 using KvStore.Shared.Transfers;
-using KvStore.Shared.Versions;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
 
@@ -41,7 +39,6 @@ internal sealed class OutgoingSnapshot : IDisposable
     private const int PartsMax = 20;
 
     private readonly GroupReplica _replica;
-    private readonly bool _packsRecords;
     private IReadOnlyList<RangeSnapshot> _ranges;
     private IEnumerator<(RecordId Id, byte[] Record)> _records;
     private readonly TransferWindow _window = new(ChunksUnderWayMin);
@@ -66,7 +63,7 @@ internal sealed class OutgoingSnapshot : IDisposable
     private MonotonicTime _partBegan;
 
     public OutgoingSnapshot(GroupReplica replica, ReplicaId to, NodeId node, Term term, ulong streamId,
-        GroupState state, IReadOnlyList<RangeSnapshot> ranges, long bytes, ClusterMap? map, MonotonicTime now)
+        GroupState state, IReadOnlyList<RangeSnapshot> ranges, long bytes, MonotonicTime now)
     {
         _replica = replica;
         To = to;
@@ -74,7 +71,6 @@ internal sealed class OutgoingSnapshot : IDisposable
         Term = term;
         StreamId = streamId;
         _bytes = bytes;
-        _packsRecords = map.Supports(ClusterFeature.PackedSnapshots);
         LastProgress = now;
 
         // The first part begins here, and Continue begins each further part.
@@ -93,15 +89,9 @@ internal sealed class OutgoingSnapshot : IDisposable
     public MonotonicTime LastProgress { get; private set; }
     public MonotonicTime LastSent { get; private set; }
 
-    /// <summary>Whether the follower accepts a state in pieces, which releases before 0.5.0 do not.</summary>
-    public required bool FollowerTakesPieces { get; init; }
-
     public required MemoryPressure Memory { get; init; }
 
     public required TransferShare Share { get; init; }
-
-    /// <summary>Whether the follower accepts further parts. It reports this in every acknowledgement.</summary>
-    public bool FollowerTakesMore { get; set; }
 
     /// <summary>
     /// Whether the current part has been read and the next part must be pinned (see <see cref="Continue"/>).
@@ -145,7 +135,6 @@ internal sealed class OutgoingSnapshot : IDisposable
     }
 
     /// <exception cref="SnapshotEndedException">The pin on the ranges' history has ended.</exception>
-    /// <exception cref="NotSupportedException">The state is too large for the follower's release.</exception>
     /// <exception cref="OutOfMemoryException">The serialized state does not fit into memory.</exception>
     public void SendMore(ITransport transport, BackgroundAdmission admission, MonotonicTime now)
     {
@@ -209,8 +198,8 @@ internal sealed class OutgoingSnapshot : IDisposable
         Share.BeginNextRound();
     }
 
-    private IEnumerator<(RecordId, byte[])> Enumerate(IEnumerable<(RecordId, byte[])> records) =>
-        (_packsRecords ? RecordPacks.Of(records) : records).GetEnumerator();
+    private static IEnumerator<(RecordId, byte[])> Enumerate(IEnumerable<(RecordId, byte[])> records) =>
+        RecordPacks.Of(records).GetEnumerator();
 
     private SnapshotChunk ReadChunk(int bytesMax, MonotonicTime now)
     {
@@ -230,8 +219,7 @@ internal sealed class OutgoingSnapshot : IDisposable
             chunk.StatePiece = UnsafeByteOperations.UnsafeWrap(_statePieces[..Math.Min(bytesMax, _statePieces.Length)]);
             _statePieces = _statePieces.Length > bytesMax ? _statePieces[bytesMax..] : default;
         }
-        // A large group state is sent without records, because adding a large record could exceed the frame size limit.
-        else if (BytesOf(chunk) < ChunkBytes) AddRecords(chunk, bytesMax, now);
+        else AddRecords(chunk, bytesMax, now);
         if (chunk.StateBytes >= LargeBytes || BytesOf(chunk) >= LargeBytes) _hasReadLarge = true;
         chunk.Crc = ChunkChecksum.Of(chunk);
         return chunk;
@@ -242,11 +230,7 @@ internal sealed class OutgoingSnapshot : IDisposable
         (chunk.State, chunk.RecordBytes, _state) = (state, _parts == 1 ? (ulong)_bytes : 0, null);
         var bytes = state.CalculateSize();
         _surplusBytes = bytes < ChunkBytes ? 0 : -bytes;
-        if (!FollowerTakesPieces && bytes > ITransport.ContentBytesMax)
-            throw new NotSupportedException(
-                $"the group's state has {bytes >> 20} MiB, which is too large for the release of node {Node}; upgrade "
-                + "that node");
-        if (!FollowerTakesPieces || bytes < ChunkBytes) return;
+        if (bytes < ChunkBytes) return;
         if (!Memory.HasRoomToCopy(bytes))
             throw new InsufficientMemoryException(
                 $"the node has no memory for a copy of the group's state of {bytes >> 20} MiB; raise its memory limit");
@@ -262,7 +246,7 @@ internal sealed class OutgoingSnapshot : IDisposable
             {
                 // Each part repeats the whole group state, so another part is worthwhile only if this part's records
                 // were at least as large as the state.
-                WantsMore = FollowerTakesMore && _surplusBytes >= 0 && _parts < PartsMax && now - _partBegan >= PartMin;
+                WantsMore = _surplusBytes >= 0 && _parts < PartsMax && now - _partBegan >= PartMin;
                 _done = chunk.Done = !WantsMore;
                 break;
             }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using KvStore.Node.Admission;
 using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
@@ -9,7 +8,6 @@ using KvStore.Node.Time;
 using KvStore.Node.Transport;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
 using Microsoft.Extensions.Logging;
@@ -58,7 +56,6 @@ internal sealed class SnapshotSender
     private readonly SortedDictionary<(GroupId, ReplicaId),
         (OutgoingSnapshot Stream, ReplicaApplier Applier)> _streams = [];
     private readonly Dictionary<(GroupId, ReplicaId), MonotonicTime> _pausedUntil = [];
-    private readonly ConcurrentDictionary<ReplicaId, bool> _takesPieces = [];
     private readonly List<Request> _waiting = [];
     /// <summary>Requests whose state is being pinned.</summary>
     private readonly Dictionary<(GroupId, ReplicaId), ReplicaApplier> _beginning = [];
@@ -81,9 +78,6 @@ internal sealed class SnapshotSender
     }
 
     public required MemoryPressure Memory { get; init; }
-
-    /// <summary>Returns the node's cluster map, whose version selects the format of a new stream.</summary>
-    public required Func<ClusterMap?> Map { get; init; }
 
     /// <summary>Whether the cluster version lets a stopped replica copy a store.</summary>
     public required Func<bool> ServesRequests { get; init; }
@@ -122,11 +116,6 @@ internal sealed class SnapshotSender
         _waiting.Add(request);
         BeginWaiting(_time.Now);
     }
-
-    /// <summary>
-    /// Records whether a follower accepts a group state that is split across several chunks. Thread-safe.
-    /// </summary>
-    public void Observe(ReplicaId follower, bool takesPieces) => _takesPieces[follower] = takesPieces;
 
     private void BeginWaiting(MonotonicTime now)
     {
@@ -179,10 +168,9 @@ internal sealed class SnapshotSender
         _background.Post(
             () => Begin(pinned,
                 new OutgoingSnapshot(pinned.Replica, request.To, request.Node, request.Term, _random.Next(), state,
-                    ranges, bytes, Map(), _time.Now)
+                    ranges, bytes, _time.Now)
                 {
-                    FollowerTakesPieces = _takesPieces.GetValueOrDefault(request.To), Memory = Memory,
-                    Share = new(_admission.Limit),
+                    Memory = Memory, Share = new(_admission.Limit),
                 }));
     }
 
@@ -206,7 +194,6 @@ internal sealed class SnapshotSender
             else End(key, SnapshotOutcome.Failed, "the follower refused it");
             return;
         }
-        found.Stream.FollowerTakesMore = acknowledgement.TakesMore;
         found.Stream.Acknowledge(acknowledgement.Number, _roundTrips.LongDistance, _time.Now);
         if (found.Stream.IsAcknowledged) End(key, SnapshotOutcome.Sent, "installed");
         else if (_admission.CopyLimit.BytesPerSecond == 0) SendMore(key, found.Stream);
@@ -224,8 +211,7 @@ internal sealed class SnapshotSender
         {
             End(key, SnapshotOutcome.Failed, ended.Message);
         }
-        catch (Exception failure) when (failure is RecordCorruptException or NotSupportedException
-            or OutOfMemoryException)
+        catch (Exception failure) when (failure is RecordCorruptException or OutOfMemoryException)
         {
             var replica = _streams[key].Applier.Replica;
             End(key, SnapshotOutcome.Failed, "it cannot be sent");

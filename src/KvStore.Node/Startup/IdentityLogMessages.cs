@@ -7,7 +7,7 @@ internal static partial class IdentityLogMessages
 {
     [LoggerMessage(60, LogLevel.Error,
         "The data directory {Directory} was rolled back to an older copy: {Evidence}. Its replicas no longer vote. "
-        + "From cluster version 2 on, they are rebuilt from the other nodes; see docs/operating/copies.md")]
+        + "They are rebuilt from the other nodes; see docs/operating/copies.md")]
     public static partial void RolledBack(ILogger logger, string directory, string evidence);
 
     [LoggerMessage(61, LogLevel.Warning,

@@ -1,6 +1,5 @@
 using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Indexes;
@@ -66,12 +65,11 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
     }
 
     /// <summary>Returns the request with the protocol that it tries first.</summary>
-    public CrossRangeRequest Following(WritePlan plan, ClusterMap map) =>
-        this with { WritePlan = plan, Protocol = FirstProtocol(plan, map) };
+    public CrossRangeRequest Following(WritePlan plan) =>
+        this with { WritePlan = plan, Protocol = FirstProtocol(plan) };
 
-    public static bool MayPreview(WriteBatch batch, ClusterMap map) =>
-        batch.Commands is { Count: 1, Bytes.Length: <= PartPreviews.BytesMax }
-        && map.Supports(ClusterFeature.ParallelCommits);
+    public static bool MayPreview(WriteBatch batch) =>
+        batch.Commands is { Count: 1, Bytes.Length: <= PartPreviews.BytesMax };
 
     public GroupCommand Decide(AttemptRounds attempt, ulong unixSecond)
     {
@@ -95,26 +93,12 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
     public CrossRangeRequest FirstHalf() =>
         With(new Transaction { Success = { Transaction.Success.Take(Transaction.Success.Count / 2) } });
 
-    private CommitProtocol FirstProtocol(WritePlan plan, ClusterMap map)
+    private CommitProtocol FirstProtocol(WritePlan plan)
     {
         if (plan == WritePlan.Read) return CommitProtocol.Read;
-        if (IsContended || Transaction.IndexRepair is not null || !MayPreview(Batch, map))
-            return CommitProtocol.Ordered;
 
-        var canConfirmPreviews = map.Supports(ClusterFeature.ExactPreviews) || !NeedsExactPreviews(map);
-        return canConfirmPreviews ? CommitProtocol.Parallel : CommitProtocol.Ordered;
-    }
-
-    /// <summary>
-    /// Whether an outdated preview can differ only in the presence of a field (see <see cref="MessageEquality"/>). That
-    /// field is the position 0 of a false condition, or the empty entry value of a record whose key is the prefix.
-    /// </summary>
-    private bool NeedsExactPreviews(ClusterMap map)
-    {
-        if (Batch.Commands.UsesIndexes) return true;
-
-        var prefixes = map.Indexes.Select(index => index.Definition.Prefix).ToHashSet();
-        return Cut.Parts.SelectMany(part => part.Writes).Any(write => prefixes.Contains(write.Key));
+        var needsOrder = IsContended || Transaction.IndexRepair is not null || !MayPreview(Batch);
+        return needsOrder ? CommitProtocol.Ordered : CommitProtocol.Parallel;
     }
 
     private CrossRangeRequest With(Transaction changed) => this with

@@ -4,7 +4,6 @@ using KvStore.Node.Measures;
 using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
@@ -158,7 +157,6 @@ public sealed class KeyLockOperations
     private TransactionPlan Plan(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys)
     {
         var map = _map() ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
-        map.Require(ClusterFeature.CrossRange);
         if (keys.Count == 0) throw Error(NodeErrorCode.InvalidArgument, "intervals: at least one is required");
         if (KeyspaceRules.IsGone(map, keyspace)) throw PendingDenials.Vanished();
 

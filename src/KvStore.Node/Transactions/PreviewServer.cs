@@ -5,7 +5,6 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
@@ -73,7 +72,6 @@ internal sealed class PreviewServer(ReplicaRegistry replicas, ReadPath reads, IT
         }
     }
 
-    /// <summary>The request itself proves the version, even if this node's map is behind.</summary>
-    private uint ClusterVersion =>
-        Math.Max(replicas.View.Map?.ClusterVersion ?? 0, ClusterFeature.ParallelCommits.Version);
+    /// <summary>This node proposes the previewed part only after it has applied the minimum version.</summary>
+    private uint ClusterVersion => Math.Max(replicas.View.Map?.ClusterVersion ?? 0, ClusterVersions.Minimum);
 }

@@ -58,7 +58,7 @@ internal sealed class TransactionDispatcher
         try
         {
             var map = _services.View().Map!;
-            request = CrossRangeRequest.Read(batch, replica, map).Following(plan, map);
+            request = CrossRangeRequest.Read(batch, replica, map).Following(plan);
         }
         catch (Exception e) when (RequestFailures.IsConfined(e))
         {

@@ -11,7 +11,6 @@ using KvStore.Node.Transactions;
 using KvStore.Node.Transactions.Turns;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
@@ -208,7 +207,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
         {
             if (ValidateAndReserve(batch, out replica) is { } error) return error;
             isQueued = true;
-            plan = batch.Plan ?? WritePlanner.Choose(batch, replica!, replicas.View.Map!);
+            plan = batch.Plan ?? WritePlanner.Choose(batch, replica!);
             return null;
         }
         catch (Exception e) when (RequestFailures.IsConfined(e))
@@ -280,9 +279,6 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
         if (range.Keyspace.IsIndex)
             return new(NodeErrorCode.InvalidArgument, new Refusal(RefusalCode.WriteToIndex, range.Id).Message);
         if (RangeOwnershipErrors.HasMoved(range, route)) return RangeOwnershipErrors.Replaced(map, route, range);
-        if (NewestFeatureOf(batch.Commands) is { } feature
-            && map.Check(feature, FeatureChecks.OutdatedMapDelay) is { } tooOld)
-            return tooOld;
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
         if (wal.Disk is var disk && !DiskReserveRules.Permits(disk, batch.Commands))
             return LogGrowthLimiter.Error(options.Id, disk);
@@ -306,25 +302,6 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             };
     }
-
-    /// <summary>
-    /// Returns the feature with the highest cluster version that the commands use, or null if they use none.
-    /// </summary>
-    private static ClusterFeature? NewestFeatureOf(ValidatedCommands commands) => commands switch
-    {
-        { SetsVersionsInTransaction: true } => ClusterFeature.ConditionalVersions,
-        { UsesIndexes: true } => ClusterFeature.Indexes,
-        { OmitsValues: true } => ClusterFeature.OmittedValues,
-        { UsesUpdates: true } => ClusterFeature.AtomicUpdates,
-        { UsesLoad: true } => ClusterFeature.Loads,
-        { UsesTurn: true } => ClusterFeature.Turns,
-        { UsesIncrementingPuts: true } => ClusterFeature.IncrementingPuts,
-        { UsesTtl: true } => ClusterFeature.KeyTtl,
-        { UsesCrossRangeFeatures: true } => ClusterFeature.CrossRange,
-        { UsesSelectedGets: true } => ClusterFeature.Queries,
-        { SetsVersions: true } => ClusterFeature.ExplicitVersions,
-        _ => null,
-    };
 
     /// <summary>Returns why this node cannot propose to the group now, or null if it can.</summary>
     private NodeError? ValidateLeader(GroupId group, out GroupReplica? replica)

@@ -6,7 +6,6 @@ using KvStore.StateMachine;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Indexes;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Transactions;
@@ -25,7 +24,7 @@ internal readonly struct WritePlanner(GroupReplica replica, GroupStateMachine ma
 
     private IndexSchema[] Indexes => machine.Indexes.Of(range.Descriptor.Keyspace);
 
-    public static WritePlan Choose(WriteBatch batch, GroupReplica replica, ClusterMap map)
+    public static WritePlan Choose(WriteBatch batch, GroupReplica replica)
     {
         // A retried batch comes from the queue of a key lock, and is proposed as it is.
         if (replica.Machine is not { } machine || batch is RetriedBatch) return WritePlan.Proposed;
@@ -41,7 +40,7 @@ internal readonly struct WritePlanner(GroupReplica replica, GroupStateMachine ma
 
         var planner = new WritePlanner(replica, machine, range);
         var first = batch.Commands.First;
-        if (first.Kind == CommandKind.Transaction) return planner.ChooseForTransaction(batch, map);
+        if (first.Kind == CommandKind.Transaction) return planner.ChooseForTransaction(batch);
 
         // An increment stores a number, which has no field to index.
         if (first.Kind == CommandKind.Increment) return WritePlan.Proposed;
@@ -53,13 +52,13 @@ internal readonly struct WritePlanner(GroupReplica replica, GroupStateMachine ma
         return planner.KeepsRemoteEntries(first.Key, first.Value) ? WritePlan.Proposed : WritePlan.Coordinated;
     }
 
-    private WritePlan ChooseForTransaction(WriteBatch batch, ClusterMap map)
+    private WritePlan ChooseForTransaction(WriteBatch batch)
     {
         var commands = batch.Commands;
         var remoteIndexes = Array.FindAll(Indexes, IsRemote);
 
         // The batch's flags settle the common cases, which saves parsing the transaction.
-        var mayPreview = CrossRangeRequest.MayPreview(batch, map) && !commands.UsesTurn;
+        var mayPreview = CrossRangeRequest.MayPreview(batch) && !commands.UsesTurn;
         var mayBeCoordinated = mayPreview || commands.AcrossRanges;
         var writesOnlyLocalEntries = remoteIndexes.Length == 0 && commands.StoresValues;
         if (!mayBeCoordinated || writesOnlyLocalEntries) return WritePlan.Proposed;

@@ -8,7 +8,6 @@ using KvStore.Server.Access;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
 using KvStore.Server.Tls;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Users;
 using ReplicaKind = KvStore.StateMachine.Placement.ReplicaKind;
@@ -81,8 +80,7 @@ internal sealed class CertificateRevocations(KvNode node, RangeResolver ranges, 
     public async Task<bool> KeepCopiesAsync(IReadOnlyList<RevocationRecord> ofPrimary, RequestContext context)
     {
         var known = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
-        if (known.Revocations.Keys.Count == 0 || !ClusterFeature.SiteAccess.IsEnabledAt(ranges.Map.ClusterVersion))
-            return false;
+        if (known.Revocations.Keys.Count == 0) return false;
         var copied = ofPrimary.Select(key => key.KeyHash).ToHashSet();
         return await ChangeAsync(context, users => Task.FromResult(users.Revocations.Keys
                 .Where(key => !key.IsCopy || copied.Contains(key.KeyHash))
@@ -93,7 +91,6 @@ internal sealed class CertificateRevocations(KvNode node, RangeResolver ranges, 
     /// <returns>Whether the list has changed.</returns>
     private async Task<bool> ChangeAsync(RequestContext context, Func<UserTable, Task<List<RevocationRecord>>> edit)
     {
-        ranges.Map.Require(ClusterFeature.Revocations);
         if (tls is not { Required: true })
             throw UserChanges.TakesPlainText("certificates can be revoked only with Tls = required", node.Id);
         while (true)

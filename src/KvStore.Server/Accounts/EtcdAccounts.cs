@@ -5,7 +5,6 @@ using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Users;
 
@@ -92,8 +91,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
 
     private ulong IdOf(string keyspace)
     {
-        var map = ranges.Map.Require(ClusterFeature.EtcdAuth);
-        var found = map.FindKeyspace(keyspace) ?? throw UserRules.UnknownKeyspace(keyspace);
+        var found = ranges.Map.FindKeyspace(keyspace) ?? throw UserRules.UnknownKeyspace(keyspace);
         return found.IsEtcd ? found.Id.Value
             : throw UserRules.Impossible($"the keyspace '{keyspace}' was not created with --etcd");
     }

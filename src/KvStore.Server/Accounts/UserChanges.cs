@@ -9,9 +9,7 @@ using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Forwarding;
-using KvStore.Server.Issuers;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Standby;
@@ -39,8 +37,6 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
             if (id != 0 && users.State.ChangeIds.Contains(id)) return;
             RequirePermission(users, context, scope);
             var change = edit(new UserEdits(users));
-            if (change.Issuers.Count > 0) ranges.Map.Require(ClusterFeature.Issuers);
-            if (change.Issuers.Any(IssuerRules.HasOptions)) ranges.Map.Require(ClusterFeature.IssuerOptions);
             (change.Revision, change.ChangeId) = (users.State.Revision, id);
             UserRules.Check(users, change);
             if (users.IsEmpty)
@@ -56,7 +52,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     /// <exception cref="NodeException">Nothing has changed, unless the outcome is reported as unknown.</exception>
     public Task TrustAsync(IssuerRecord issuer, RequestContext context) => MakeAsync(context, Scope.Users, edits =>
     {
-        issuer.IsLocal = ClusterFeature.SiteAccess.IsEnabledAt(ranges.Map.ClusterVersion);
+        issuer.IsLocal = true;
         return ForThisSite(edits.TrustIssuer(issuer, ranges.Map.Role?.Kind ?? default));
     });
 
@@ -67,8 +63,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     public ChangeUsers ForThisSite(ChangeUsers change)
     {
         var map = ranges.Map;
-        if (ClusterFeature.SiteAccess.IsEnabledAt(map.ClusterVersion) && GroupRole.IsStandby(map.Role))
-            change.FollowerFence = map.Role!.Fence;
+        if (GroupRole.IsStandby(map.Role)) change.FollowerFence = map.Role!.Fence;
         return change;
     }
 
@@ -93,7 +88,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     {
         // The node's own changes, such as the new keys of an issuer, are also needed while the cluster is closed.
         if (change.FollowerFence == 0)
-            change.FollowerFence = context is null ? node.Map?.Role?.Fence ?? 0 : FollowerFence.Of(context, node);
+            change.FollowerFence = context is null ? node.Map?.Role?.Fence ?? 0 : FollowerFence.Of(context);
         var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change },
             context is null ? time.Now + CallTimeLimit.Default : CallTimeLimit.Deadline(context, time),
@@ -112,7 +107,6 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     /// </summary>
     private async Task RequireTlsOnAllNodesAsync(RequestContext context)
     {
-        var map = ranges.Map.Require(ClusterFeature.Users);
         const string Rule = "users can be created only when all nodes have Tls = required";
         if (tls != TlsMode.Required) throw TakesPlainText(Rule, node.Id);
         await RequireOfOthersAsync(static status => status.RequiresTls, Rule, context).ConfigureAwait(false);

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol;
 using KvStore.Raft;
@@ -14,10 +13,8 @@ namespace KvStore.Server.Api;
 /// <summary>Sends a call to the node that its method's <see cref="ServedBy"/> names.</summary>
 internal sealed class ForwardingStage(KvNode node, Router router, EtcdRelay etcd) : PipelineStage(StageScope.Call)
 {
-    private static readonly NodeError
-        EarlierLeader = new(NodeErrorCode.FailedPrecondition,
-            "the leader of the meta group runs an earlier release that cannot change the membership; upgrade it first"),
-        NoMap = new(NodeErrorCode.Unavailable, "this node has not received the cluster map yet; retry shortly");
+    private static readonly NodeError NoMap =
+        new(NodeErrorCode.Unavailable, "this node has not received the cluster map yet; retry shortly");
 
     public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
         CallHandler<TRequest, TResponse> next) => method.ServedBy switch
@@ -35,28 +32,19 @@ internal sealed class ForwardingStage(KvNode node, Router router, EtcdRelay etcd
         if (context.Request.CallHeader(CallHeaders.Node) is not { } text) return null;
         if (!ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id))
             throw new NodeException(new(NodeErrorCode.InvalidArgument, $"{CallHeaders.Node}: expected a node id"));
-        // The trailer tells the client that an error comes from the named node. Earlier releases do not send it.
+        // The trailer tells the client that an error comes from the named node.
         context.Request.AddTrailer(CallHeaders.Node, id.ToString(CultureInfo.InvariantCulture));
         return id == node.Id.Value ? null : router.PeerOf(new NodeId(id)) ?? throw new NodeException(
             new NodeError(NodeErrorCode.Unavailable, $"this node knows no client address of node {id}"));
     }
 
-    private async Task<TResponse?> ToMetaLeaderAsync<TRequest, TResponse>(ApiMethod method,
+    private Task<TResponse?> ToMetaLeaderAsync<TRequest, TResponse>(ApiMethod method,
         ApiCall<TRequest, TResponse> call, CallHandler<TRequest, TResponse> next)
         where TRequest : class
         where TResponse : class
     {
-        try
-        {
-            return await router.ServeAsync<GroupId, TRequest, TResponse>(call.Context, call.Request!,
-                new() { Method = method }, static () => GroupId.Meta, static group => group, _ => ServeHereAsync()!)
-                .ConfigureAwait(false);
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented
-            && method.ServedBy == ServedBy.MembershipLeader)
-        {
-            throw new NodeException(EarlierLeader);
-        }
+        return router.ServeAsync<GroupId, TRequest, TResponse>(call.Context, call.Request!,
+            new() { Method = method }, static () => GroupId.Meta, static group => group, _ => ServeHereAsync()!)!;
 
         async Task<TResponse?> ServeHereAsync()
         {

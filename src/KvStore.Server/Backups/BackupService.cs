@@ -8,7 +8,6 @@ using KvStore.Server.Keys;
 using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Session;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -67,7 +66,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     public async Task<StartAboveResponse> StartAbove(StartAboveRequest request, RequestContext context)
     {
         await _backups.StartAboveAsync(request.Number, request.LeaseNumber, CallTimeLimit.Deadline(context, time),
-            FollowerFence.Of(context, node)).ConfigureAwait(false);
+            FollowerFence.Of(context)).ConfigureAwait(false);
         return new StartAboveResponse();
     }
 
@@ -75,7 +74,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     {
         var (number, leaseNumber) = RestoredCounters.After(request.Revision, request.Leases, request.UnixTimeUs);
         await _backups.StartAboveAsync(number, leaseNumber, CallTimeLimit.Deadline(context, time),
-            FollowerFence.Of(context, node), EtcdFloors.ForRestore(node.Map, request.EtcdRevisions, request.UnixTimeUs))
+            FollowerFence.Of(context), EtcdFloors.ForRestore(node.Map, request.EtcdRevisions, request.UnixTimeUs))
             .ConfigureAwait(false);
         return new PrepareRestoreResponse();
     }
@@ -83,22 +82,21 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     public async Task<HoldHistoryResponse> HoldHistory(HoldHistoryRequest request, RequestContext context)
     {
         var range = Find(request.Route);
-        var canMove = ranges.Map.Supports(ClusterFeature.MovingRanges);
         var hold = new HoldHistory
         {
             Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Name = request.Name, Log = request.Log,
             Run = request.Run, Begin = request.Begin, SavedRevision = request.SavedRevision,
-            SavedSecond = request.SavedSecond, FollowsMoves = canMove && request.FollowsMoves,
-            FollowsKeyspaces = canMove && request.FollowsKeyspaces,
-            PreviousLog = node.Map.Supports(ClusterFeature.ContinuedLogs) ? request.PreviousLog : 0,
-            ReadableVersion = node.Map.Supports(ClusterFeature.BackupVersions) ? request.ReadableVersion : 0,
+            SavedSecond = request.SavedSecond, FollowsMoves = request.FollowsMoves,
+            FollowsKeyspaces = request.FollowsKeyspaces,
+            PreviousLog = request.PreviousLog,
+            ReadableVersion = request.ReadableVersion,
         };
         var held = await _backups.HoldAsync(range.Group, hold, CallTimeLimit.Deadline(context, time))
             .ConfigureAwait(false);
         return new HoldHistoryResponse
         {
             Revision = held.Revision.Value, Second = held.Second, LatestSecond = held.LatestSecond,
-            MaySkipRevisions = canMove,
+            MaySkipRevisions = true,
         };
     }
 

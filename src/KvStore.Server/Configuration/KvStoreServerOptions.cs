@@ -333,7 +333,7 @@ public sealed record KvStoreServerOptions
     public int WalSegmentMebibytes { get; init; } = 64;
 
     /// <summary>Whether finished files of the record log are compressed in the background.</summary>
-    [Setting("Compresses finished files of the record log in the background, from cluster version 5 on. Files that are "
+    [Setting("Compresses finished files of the record log in the background. Files that are "
         + "already compressed stay readable if it is false.")]
     public bool CompressLogFiles { get; init; } = true;
 

@@ -3,7 +3,6 @@ using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Server.Etcd;
 
@@ -27,7 +26,6 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
     /// <inheritdoc cref="Of(RequestContext)"/>
     public EtcdKeyspace Of(IncomingRequest request)
     {
-        ranges.Map.Require(ClusterFeature.Etcd);
         var caller = request.Caller ?? Caller.Unidentified;
         var name = NameOf(request, caller);
         var range = ranges.Resolve(name, default, null);

@@ -1,9 +1,7 @@
-using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Overload;
 using KvStore.Server.Pipeline;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Server.Http;
 
@@ -16,14 +14,4 @@ namespace KvStore.Server.Http;
 /// <param name="Admission">Admits batches.</param>
 /// <param name="Stopping">Cancelled when the server stops.</param>
 internal sealed record HttpBackend(NestedCalls Nested, RequestClients Clients, AccessGate Gate, RunningCalls Running,
-    RangeResolver Ranges, AdmissionController Admission, CancellationToken Stopping)
-{
-    /// <summary>
-    /// Returns the error that replaces SESSION_EXPIRED for a write with an idempotency key. A leader of an earlier
-    /// release reports that code for every key, and otherwise it means that a later request has replaced the result.
-    /// </summary>
-    public NodeError ExplainExpiredSession() => Ranges.Map.Check(ClusterFeature.IdempotencyKeys)
-        ?? new NodeError(NodeErrorCode.FailedPrecondition,
-            "the idempotency key has been used with a higher Idempotency-Sequence, so the result of this request is "
-            + "no longer stored") { OutcomeUnknown = true };
-}
+    RangeResolver Ranges, AdmissionController Admission, CancellationToken Stopping);

@@ -12,7 +12,6 @@ using KvStore.Server.Memory;
 using KvStore.Server.Overload;
 using KvStore.Server.Pipeline;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using Microsoft.AspNetCore.Http;
 using sdk::KvStore.Client;
 using sdk::KvStore.Client.Internal.Sessions;
@@ -120,8 +119,6 @@ internal sealed class HttpCall(RouteExchange exchange, RequestContext context, R
         exchange.ResponseHeaders.ContentType = contentType;
         return exchange.SendAsync(body);
     }
-
-    public bool Supports(ClusterFeature feature) => feature.IsEnabledAt(Ranges.Map.ClusterVersion);
 
     public void SendNoContent() => exchange.Status = StatusCodes.Status204NoContent;
 

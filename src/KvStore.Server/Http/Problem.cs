@@ -25,12 +25,11 @@ internal sealed record Problem(NodeError Error)
     {
         ProblemException own => own.Problem,
         BadHttpRequestException bad => new(NodeErrorCode.InvalidArgument, bad.Message) { Status = bad.StatusCode },
-        _ when Errors.Of(failure) is { } error => Of(error, backend),
+        _ when Errors.Of(failure) is { } error => Of(error),
         RpcException rpc =>
             new(new NodeError(CodeOf(rpc.StatusCode), rpc.Status.Detail) { OutcomeUnknown = mayWrite }),
-        KvException { Reported: { } reported } client => Of(
-            Errors.FromProto(reported) with { Message = client.Message, OutcomeUnknown = client.OutcomeUnknown },
-            backend),
+        KvException { Reported: { } reported } client =>
+            Of(Errors.FromProto(reported) with { Message = client.Message, OutcomeUnknown = client.OutcomeUnknown }),
         KvException client => new(new NodeError(CodeOf(client), client.Message)
         {
             Reason = (NodeErrorReason)client.Reason, OutcomeUnknown = client.OutcomeUnknown,
@@ -61,10 +60,12 @@ internal sealed record Problem(NodeError Error)
     }
 
     /// <summary>Replaces the errors that concern ranges, groups and sessions, which HTTP clients do not know.</summary>
-    private static Problem Of(NodeError error, HttpBackend backend) => new(error.Code switch
+    private static Problem Of(NodeError error) => new(error.Code switch
     {
         NodeErrorCode.NotLeader or NodeErrorCode.EpochNotMatch => error with { Code = NodeErrorCode.Unavailable },
-        NodeErrorCode.SessionExpired => backend.ExplainExpiredSession(),
+        NodeErrorCode.SessionExpired => new NodeError(NodeErrorCode.FailedPrecondition,
+            "the idempotency key has been used with a higher Idempotency-Sequence, so the result of this request is "
+            + "no longer stored") { OutcomeUnknown = true },
         NodeErrorCode.LeaseElsewhere => new NodeError(NodeErrorCode.FailedPrecondition,
             "the lease cannot hold this lock; grant a lease with the lock's name in the member \"lock\""),
         _ => error,

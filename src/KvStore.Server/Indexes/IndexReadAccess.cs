@@ -5,7 +5,6 @@ using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Guards;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Users;
@@ -27,18 +26,16 @@ internal sealed class IndexReadAccess(KvNode node, AccessGate gate)
         MonotonicTime deadline)
     {
         QueryValue? firstValue = query.Filter.Equal is [var first, ..] ? first : null;
-        var cached = node.Map!;
-        if (IndexTarget.Find(cached, query.Index) is { Index.State: IndexState.Ready } known
-            && RefusalOf(known, cached) is null)
+        if (IndexTarget.Find(node.Map!, query.Index) is { Index.State: IndexState.Ready } known
+            && RefusalOf(known) is null)
             return known.Bind(query);
 
         // Only a confirmed map can refuse a call.
         var confirmed = await node.Indexes.ConfirmMapAsync(query.Index, deadline).ConfigureAwait(false);
-        if (IndexTarget.Find(confirmed.Map, query.Index) is not { } target
-            || (target.Tenant is not null && !confirmed.Map.Supports(ClusterFeature.TenantViews)))
+        if (IndexTarget.Find(confirmed.Map, query.Index) is not { } target)
             throw new NodeException(
                 DenialOf(context, keyspace, query.Index.Prefix) ?? confirmed.MissingIndex(query.Index));
-        if (RefusalOf(target, confirmed.Map) is { } refusal) throw new NodeException(refusal);
+        if (RefusalOf(target) is { } refusal) throw new NodeException(refusal);
 
         var detail = ReadsAllTenants(target) ? FailureDetail.Cause : FailureDetail.None;
         IndexOperations.RequireReady(query.Index, target.Index, detail);
@@ -47,8 +44,8 @@ internal sealed class IndexReadAccess(KvNode node, AccessGate gate)
         bool ReadsAllTenants(IndexTarget found) =>
             found.Tenant is null && DenialOf(context, keyspace, found.Prefix) is null;
 
-        NodeError? RefusalOf(IndexTarget found, ClusterMap map) => ReadsAllTenants(found) ? null
-            : DenialOf(context, keyspace, found.RecordPrefixOf(firstValue)) ?? map.Check(ClusterFeature.TenantViews);
+        NodeError? RefusalOf(IndexTarget found) =>
+            ReadsAllTenants(found) ? null : DenialOf(context, keyspace, found.RecordPrefixOf(firstValue));
     }
 
     /// <summary>
@@ -65,7 +62,6 @@ internal sealed class IndexReadAccess(KvNode node, AccessGate gate)
         var name = IndexName.Of(index.Definition);
         var keyspace = map.Find(name.Keyspace)?.Name ?? "";
         if (IsListed(name.Prefix)) return [new IndexTarget(index, name.Prefix, Tenant: null)];
-        if (!map.Supports(ClusterFeature.TenantViews)) return [];
 
         var permitted = gate.IsGuarding
             ? Authorizer.PermissionsOf(gate.LastUsers, context.Caller)?.Readable(keyspace) ?? [] : [];

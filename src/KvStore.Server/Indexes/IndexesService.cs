@@ -10,10 +10,8 @@ using KvStore.Server.Forwarding;
 using KvStore.Server.Keys;
 using KvStore.Server.Memory;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Indexes;
-using KvStore.StateMachine.Placement;
 using IndexName = KvStore.Node.Indexes.IndexName;
 using ScanOrder = KvStore.Storage.Engine.ScanOrder;
 using V1 = KvStore.Protocol.V1;
@@ -35,22 +33,18 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
             var definition = IndexMessages.FromProto(request.Definition!, name.Keyspace);
             var origin = !request.Restores ? IndexOrigin.New
                 : request.Definition!.Enforced ? IndexOrigin.RestoredEnforced : IndexOrigin.Restored;
-            var warning = "";
-            await node.Indexes.CreateAsync(definition, deadline, FollowerFence.Of(context, node), origin,
-                warn: text => warning = text).ConfigureAwait(false);
-
-            var status = await DescribeAsync(name, deadline, WaitUntil(request.WaitMs, context)).AfterEffect()
+            await node.Indexes.CreateAsync(definition, deadline, FollowerFence.Of(context), origin)
                 .ConfigureAwait(false);
-            status.Warning = warning;
-            return status;
+
+            return await DescribeAsync(name, deadline, WaitUntil(request.WaitMs, context)).AfterEffect()
+                .ConfigureAwait(false);
         });
 
     public Task<IndexStatus> Describe(DescribeIndexRequest request, RequestContext context) =>
         AnswerConfirmedAsync(request.Index, context, async (name, deadline) =>
         {
             var (map, until) = (node.Map!, WaitUntil(request.WaitMs, context));
-            if (IndexTarget.Find(map, name) is not { Tenant: not null } view
-                || !map.Supports(ClusterFeature.TenantViews))
+            if (IndexTarget.Find(map, name) is not { Tenant: not null } view)
                 return await DescribeAsync(name, deadline, until).ConfigureAwait(false);
 
             var index = await node.Indexes.DescribeAsync(IndexName.Of(view.Index.Definition), deadline, until)
@@ -64,7 +58,7 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
         AnswerConfirmedAsync(request.Index, context, async (name, deadline) =>
         {
             var existed = await node.Indexes.DropAsync(name, deadline, WaitUntil(request.WaitMs, context),
-                FollowerFence.Of(context, node)).ConfigureAwait(false);
+                FollowerFence.Of(context)).ConfigureAwait(false);
             if (!existed) await RefuseViewAsync(name, deadline).ConfigureAwait(false);
             return new DropIndexResponse { Existed = existed, Done = name.FindIn(node.Map) is null };
         });
@@ -144,15 +138,11 @@ internal sealed class IndexesService(KvNode node, AccessGate gate, ITimeSource t
             };
         });
 
-    /// <summary>
-    /// Fails the drop of a view. The kvctl of release 0.8.0 reports success for any name that Describe finds, unless
-    /// the drop fails.
-    /// </summary>
+    /// <summary>Fails the drop of a tenant's view, which Describe would still find afterwards.</summary>
     private async Task RefuseViewAsync(IndexName name, MonotonicTime deadline)
     {
         var confirmed = await node.Maps.ReadAsync(deadline).ConfigureAwait(false);
-        if (confirmed.Map.Supports(ClusterFeature.TenantViews)
-            && IndexTarget.Find(confirmed.Map, name) is { Tenant: not null })
+        if (IndexTarget.Find(confirmed.Map, name) is { Tenant: not null })
             throw new NodeException(confirmed.MissingIndex(name));
     }
 

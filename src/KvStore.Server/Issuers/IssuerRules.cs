@@ -49,10 +49,6 @@ internal static class IssuerRules
             throw Invalid("authorities: expected certificates in PEM format, without a private key");
     }
 
-    /// <summary>Whether the issuer has a setting that nodes of cluster version 6 would ignore.</summary>
-    public static bool HasOptions(IssuerRecord issuer) =>
-        issuer.OtherAudiences.Count > 0 || issuer.AcceptsClientId || issuer.DiscoveryUrl.Length > 0;
-
     public static IEnumerable<string> AudiencesOf(IssuerRecord issuer) =>
         issuer.OtherAudiences.Prepend(issuer.Audience);
 

@@ -47,7 +47,7 @@ internal static class CrossRangeMarker
         transaction.AcrossRanges = true;
         return batch with
         {
-            AcrossRanges = true, UsesCrossRangeFeatures = true,
+            AcrossRanges = true,
             Bytes = Replace(batch.Bytes.Span, OperationTag,
                 operation => Replace(operation, TransactionTag, bytes => [.. bytes, AcrossRangesTag, 1])),
         };

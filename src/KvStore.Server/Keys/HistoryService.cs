@@ -4,7 +4,6 @@ using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -19,7 +18,6 @@ internal sealed class HistoryService(KvNode node, RangeResolver ranges, ITimeSou
     {
         if (request.Revision == 0)
             throw NodeException.Invalid("revision: must be at least 1");
-        ranges.Map.Require(ClusterFeature.ExplicitCompaction);
         var range = ranges.Resolve(request.Keyspace, request.Key.Span, null);
         var command = new CompactRange
         {

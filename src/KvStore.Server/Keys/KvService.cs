@@ -88,8 +88,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             throw Invalid("clear_ttl: cannot be combined with ttl_ms or keep_ttl");
         // An SDK, which always sends a route, has applied its own default. The request itself is changed, because it
         // may be forwarded to a node of an earlier release.
-        request.KeepTtl |= request is { Route: null, TtlMs: 0, ClearTtl: false }
-            && ClusterFeature.KeyTtl.IsEnabledAt(ranges.Map.ClusterVersion);
+        request.KeepTtl |= request is { Route: null, TtlMs: 0, ClearTtl: false };
         return Write(context, request,
             new CommonWriteFields(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
             new Operation
@@ -248,11 +247,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             if (id.Sequence == 0)
                 throw new NodeException(
                     new NodeError(NodeErrorCode.InvalidArgument, "write_id.sequence: must be at least 1"));
-            if ((id.SessionGroup & NamedSessions.Marker) != 0)
-            {
-                ranges.Map.Require(ClusterFeature.IdempotencyKeys);
-                _sessionLimits.RefreshIfDue(range.Group);
-            }
+            if ((id.SessionGroup & NamedSessions.Marker) != 0) _sessionLimits.RefreshIfDue(range.Group);
             (batch.SessionGroup, batch.SessionIndex, batch.LowestAwaited, operation.Sequence) = (id.SessionGroup,
                 id.SessionIndex, id.LowestAwaited, id.Sequence);
         }

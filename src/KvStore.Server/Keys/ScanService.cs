@@ -36,7 +36,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     {
         if (!request.End.IsEmpty && request.Start.Span.SequenceCompareTo(request.End.Span) > 0)
             throw NodeException.Invalid("end: must not sort before start");
-        if (request.TotalCount || SelectionOf(request) != default) CheckSelection(request);
+        CheckSortTarget(request);
         if (RouteOf(request) is { } route) return ranges.Find(route.RangeId, route.Epoch);
         var position = ScanPosition.Of(request);
         if (!request.Descending) return ranges.Resolve(request.Keyspace, position.Key.Span, null);
@@ -53,7 +53,6 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
                 + "Scan each range's part separately");
         var selection = SelectionOf(request);
         var isSorted = selection.SortBy != SortTarget.Key;
-        if (request.TotalCount || selection != default) CheckSelection(request);
         if ((request.TotalCount || isSorted) && !Covers(range, request))
             throw NodeException.Invalid(
                 $"{(isSorted ? "sort_by" : "total_count")}: the interval extends beyond range {range.Id}. "
@@ -166,15 +165,10 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     private static KeySelection SelectionOf(ScanRequest request) => new((SortTarget)request.SortBy,
         request.MinModRevision, request.MaxModRevision, request.MinCreateRevision, request.MaxCreateRevision);
 
-    /// <summary>
-    /// Validates the request's selection options. The check also runs before forwarding, because a node of an earlier
-    /// release would ignore these fields.
-    /// </summary>
-    private void CheckSelection(ScanRequest request)
+    private static void CheckSortTarget(ScanRequest request)
     {
         if ((SortTarget)request.SortBy is < SortTarget.Key or > SortTarget.Value)
             throw NodeException.Invalid($"sort_by: {(int)request.SortBy} is not known to this node");
-        ranges.Map.Require(ClusterFeature.Queries);
     }
 
     private static bool Covers(RangeDescriptor range, ScanRequest request) =>

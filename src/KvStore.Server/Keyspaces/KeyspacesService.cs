@@ -48,7 +48,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
             return await node.KeyspaceIdentities.ReadAsync(name, deadline).ConfigureAwait(false) is { } identity
                 ? new() { Keyspace = KeyspaceMessages.ToProto(identity) } : new();
 
-        var confirmed = await node.Maps.AskLeaderAsync(deadline).ConfigureAwait(false);
+        var confirmed = await node.Maps.ReadAsync(deadline).ConfigureAwait(false);
         return confirmed.FindKeyspace(name) is { } found ? new() { Keyspace = KeyspaceMessages.ToProto(found) } : new();
     }
 
@@ -56,7 +56,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
     {
         var keyspace = (await node.Maps.ReadBrieflyAsync().ConfigureAwait(false)).RequireKeyspace(request.Name);
         return KeyspaceMessages.ToProto(await _keyspaces.SetQuotaAsync(keyspace.Id, Checked(request.QuotaBytes),
-            CallTimeLimit.Deadline(context, time), FollowerFence.Of(context, node)).ConfigureAwait(false));
+            CallTimeLimit.Deadline(context, time), FollowerFence.Of(context)).ConfigureAwait(false));
     }
 
     public async Task<V1.KeyspaceDescriptor> Place(PlaceKeyspaceRequest request, RequestContext context)
@@ -64,13 +64,13 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
         var keyspace = (await node.Maps.ReadBrieflyAsync().ConfigureAwait(false)).RequireKeyspace(request.Name);
         return KeyspaceMessages.ToProto(await _keyspaces.PlaceAsync(keyspace.Id,
             KeyspaceMessages.FromProto(request.Placement), CallTimeLimit.Deadline(context, time),
-            FollowerFence.Of(context, node)).ConfigureAwait(false));
+            FollowerFence.Of(context)).ConfigureAwait(false));
     }
 
     public async Task<DropKeyspaceResponse> Drop(DropKeyspaceRequest request, RequestContext context)
     {
         var confirmed = await node.Maps.ReadBrieflyAsync().ConfigureAwait(false);
-        var followerFence = FollowerFence.Of(context, node);
+        var followerFence = FollowerFence.Of(context);
         // A standby's roles follow those of its primary, which may already have grants on a successor of that name.
         var keepsGrants = request.KeepGrants || (followerFence != 0 && confirmed.Map.Role is { CopiesUsers: true });
         var drop = new KeyspaceDrop
@@ -108,9 +108,8 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
             },
         };
         var map = (await node.Maps.ReadBrieflyAsync().ConfigureAwait(false)).Map;
-        if (request.OwnLocks) map.Require(ClusterFeature.OwnLocks);
         // A standby's follower copies an existing keyspace, so the default does not apply to it.
-        var followerFence = FollowerFence.Of(context, node);
+        var followerFence = FollowerFence.Of(context);
         var ownsLocksByDefault = followerFence == 0 && map.Supports(ClusterFeature.OwnLocksByDefault);
         wanted.Origin.OwnLocks = request.HasOwnLocks ? request.OwnLocks : ownsLocksByDefault;
         wanted.UnreachableGroups.Add(
@@ -164,7 +163,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, ITimeS
 
     private KeyspaceOutage? OutageOf(KeyspaceDescriptor keyspace, ClusterMap map,
         IReadOnlyDictionary<RangeId, RangeReport> reports) => KeyspaceOutage.Find(node, map, keyspace, group =>
-        map.Supports(ClusterFeature.MovingRanges) && node.LeaderOf(group) == NodeId.None
+        node.LeaderOf(group) == NodeId.None
         && map.Ranges.Where(range => range.Group == group).ToList() is { Count: > 0 } own
         && !own.Exists(range => reports.GetValueOrDefault(range.Id) is { IsFromLeader: true }));
 

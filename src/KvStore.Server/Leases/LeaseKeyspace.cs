@@ -1,7 +1,6 @@
 using KvStore.Node;
 using KvStore.Raft;
 using KvStore.Server.Forwarding;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 
 namespace KvStore.Server.Leases;
@@ -16,7 +15,6 @@ internal sealed record LeaseKeyspace(KeyspaceId Id, string Name, GroupId Group)
     public static LeaseKeyspace? Find(RangeResolver ranges, string name)
     {
         if (name.Length == 0) return null;
-        ranges.Map.Require(ClusterFeature.KeyspaceLeases);
         var range = ranges.Resolve(name, default, null);
         return range.IsEtcd ? new LeaseKeyspace(range.Keyspace, name, range.Group)
             : throw NodeException.Invalid(

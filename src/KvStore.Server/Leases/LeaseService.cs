@@ -8,7 +8,6 @@ using KvStore.Raft;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Guards;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
@@ -53,7 +52,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
                 TimeToLiveUs = request.TtlMs * 1000,
                 TableBytesMax = (ulong)node.Budgets.LimitOf(group, limits.LeaseBytesMax),
                 Granter = access.UserOf(context), Lease = request.Lease, KeyspaceId = keyspace?.Id.Value ?? 0,
-                EndsWithKeys = request.EndsWithKeys && ranges.Map.Supports(ClusterFeature.KeyTtl),
+                EndsWithKeys = request.EndsWithKeys,
                 NearKeyspaceId = ranges.Map.Find(group)?.EtcdKeyspace.Value ?? 0,
             },
         };

@@ -4,7 +4,6 @@ using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -178,7 +177,7 @@ internal sealed class MembersService(KvNode node, ITimeSource time)
             await ChangeAsync(change, context).ConfigureAwait(false);
         }
         catch (NodeException e) when (e.Error.Code == NodeErrorCode.FailedPrecondition
-            && node.Map is { } map && map.Supports(ClusterFeature.ChangingMap) && map.Find(id) is null)
+            && node.Map is { } map && map.Find(id) is null)
         {
             throw new NodeException(e.Error with { Code = NodeErrorCode.NotFound });
         }

@@ -5,7 +5,6 @@ using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Membership;
@@ -26,7 +25,7 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time)
         if (await TakeOverAsync(group, recovery, request.AbandonedKeyspaces).ConfigureAwait(false) is { } reason)
             throw new NodeException(NodeErrorCode.FailedPrecondition,
                 $"recovery of group {group} was refused: {reason}");
-        if (group != GroupId.Meta && node.Map.Supports(ClusterFeature.ChangingMap)
+        if (group != GroupId.Meta && node.Map is not null
             && await MarkAsync(recovery, context).ConfigureAwait(false) is { } error)
             throw new NodeException(error with
             {

@@ -153,7 +153,7 @@ internal enum ServedBy
 
     MetaLeader,
 
-    /// <summary>The leader of the meta group, with advice to upgrade it if its release lacks the method.</summary>
+    /// <summary>The leader of the meta group, which first confirms its cluster map.</summary>
     MembershipLeader,
 
     /// <summary>A node with a current replica of the group that stores the lock.</summary>

@@ -7,7 +7,6 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
@@ -71,21 +70,18 @@ internal sealed class MigrationService(WritePath writes, RangeResolver ranges, R
     public Task<MigrationStatus> Abandon(AbandonMigrationRequest request, RequestContext context) =>
         ProposeAsync(request.Keyspace, () => new Migrate { Migration = request.Id, Abandon = new() }, context);
 
-    /// <summary>The end of an error message about a record that is too large.</summary>
-    private string Advice => !ranges.Map.Supports(ClusterFeature.LargeEtcdRecords)
-        ? $"; the setting ValueBytesMax is capped{RequestLimits.UpgradeAdvice}" : "; raise the setting ValueBytesMax";
-
-    private LoadedRecord ToRecord(KeyValue record, CommandLimits sizes)
+    private static LoadedRecord ToRecord(KeyValue record, CommandLimits sizes)
     {
         if (record.Key.IsEmpty)
             throw NodeException.Invalid($"records: a key at revision {record.ModRevision} is empty");
         if (record.Key.Length > sizes.LongestKey)
             throw NodeException.Invalid(
-                $"{NameOf(record)} has {record.Key.Length} bytes, but the limit is {sizes.LongestKey}{Advice}");
+                $"{NameOf(record)} has {record.Key.Length} bytes, but the limit is {sizes.LongestKey}; raise the "
+                + "setting ValueBytesMax");
         if (record.Value.Length > sizes.ValueBytesMax)
             throw NodeException.Invalid(
                 $"{NameOf(record)} has a value of {record.Value.Length} bytes, but the limit is "
-                + $"{sizes.ValueBytesMax}{Advice}");
+                + $"{sizes.ValueBytesMax}; raise the setting ValueBytesMax");
         return new LoadedRecord
         {
             Key = record.Key, Value = record.Value, CreateRevision = record.CreateRevision,
@@ -121,7 +117,6 @@ internal sealed class MigrationService(WritePath writes, RangeResolver ranges, R
 
     private RangeDescriptor RangeOf(string keyspace)
     {
-        ranges.Map.Require(ClusterFeature.Migrating);
         var range = ranges.Resolve(keyspace, [], route: null);
         return range.IsEtcd ? range
             : throw new NodeException(NodeErrorCode.FailedPrecondition,

@@ -2,7 +2,6 @@ using KvStore.Node;
 using KvStore.Node.Balancing;
 using KvStore.Node.Time;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using V1 = KvStore.Protocol.V1;
 
@@ -13,10 +12,8 @@ internal sealed class BalanceCalls(Balancer balancer, ITimeSource time)
 {
     private const int RecentMax = 10;
 
-    public async Task<V1.GetBalanceResponse> GetAsync(ClusterMap map, RequestContext context)
+    public async Task<V1.GetBalanceResponse> GetAsync(RequestContext context)
     {
-        if (map.Check(ClusterFeature.Balancing) is { } tooOld)
-            return new() { Mode = V1.BalancingMode.Off, State = V1.BalanceState.Waiting, Summary = tooOld.Message };
         var report = await balancer.ReadAsync().WaitAsync(context.CancellationToken).ConfigureAwait(false)
             ?? throw new NodeException(NodeErrorCode.Unavailable,
                 "this node no longer leads the meta group; try again");
@@ -55,9 +52,7 @@ internal sealed class BalanceCalls(Balancer balancer, ITimeSource time)
             throw new NodeException(NodeErrorCode.FailedPrecondition,
                 "balancing cannot be resumed, because it has never been enabled; run kvctl cluster balance --enable");
         var mode = action == V1.BalancingAction.Pause ? BalancingMode.Paused : BalancingMode.On;
-        if (action == V1.BalancingAction.Enable) map.Require(ClusterFeature.Balancing);
-        if (map.Supports(ClusterFeature.Balancing))
-            await balancer.SetModeAsync(mode, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
+        await balancer.SetModeAsync(mode, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new V1.SetBalancingResponse();
     }
 }

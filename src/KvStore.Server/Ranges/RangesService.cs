@@ -4,7 +4,6 @@ using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
@@ -30,7 +29,7 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
         new RangeStatuses(node, ranges, time).ListAsync(request, context);
 
     public Task<GetBalanceResponse> GetBalance(GetBalanceRequest request, RequestContext context) =>
-        new BalanceCalls(node.Balancer, time).GetAsync(ranges.Map, context);
+        new BalanceCalls(node.Balancer, time).GetAsync(context);
 
     public async Task<SetBalancingResponse> SetBalancing(SetBalancingRequest request, RequestContext context)
     {
@@ -97,9 +96,7 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
         var confirmed = await node.Maps.ReadBrieflyAsync().ConfigureAwait(false);
         var keyspace = confirmed.RequireKeyspace(RangeResolver.OrDefault(request.Keyspace)).Id;
         var spread = new Commands.SpreadPrefix { KeyspaceId = keyspace.Value, Prefix = request.Prefix };
-        // Nodes of an earlier release must not receive the command, so the version is checked before the proposal.
-        confirmed.Map.Require(ClusterFeature.SpreadPrefixes);
-        await node.Keyspaces.SpreadAsync(spread, CallTimeLimit.Deadline(context, time), FollowerFence.Of(context, node))
+        await node.Keyspaces.SpreadAsync(spread, CallTimeLimit.Deadline(context, time), FollowerFence.Of(context))
             .ConfigureAwait(false);
         return new SpreadPrefixResponse();
     }

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Protocol;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Requests;
@@ -37,10 +36,7 @@ internal static class Errors
         Message = MessageOf(error),
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfterMs = (uint)Math.Clamp(error.RetryAfter.TotalMilliseconds, 0, uint.MaxValue),
-        // Work around SDK 0.2.0 by omitting the keyspace name from a range that may be one half of a split. If that SDK
-        // receives the name, it replaces its cached range with just this half, and its descending scans then skip the
-        // other half. If the name is missing, it fetches the whole cluster map instead.
-        Range = error.Range is { } range ? ToProto(range, range.Epoch > 1 ? null : error.Keyspace) : null,
+        Range = error.Range is { } range ? ToProto(range, error.Keyspace) : null,
         RangeKeyspace = error.Keyspace ?? "",
         RequiredClusterVersion = error.RequiredClusterVersion,
         Index = error.Index ?? "",
@@ -77,11 +73,11 @@ internal static class Errors
     /// <summary>Converts an error that another node or service has returned. The range and keys are omitted.</summary>
     public static NodeError FromProto(Error error) => new((NodeErrorCode)error.Code, error.Message)
     {
-        Reason = (NodeErrorReason)ErrorReasons.Of(error), OutcomeUnknown = error.OutcomeUnknown,
+        Reason = (NodeErrorReason)error.Reason, OutcomeUnknown = error.OutcomeUnknown,
         LeaderNode = new Raft.NodeId(error.LeaderNode), RetryAfter = TimeSpan.FromMilliseconds(error.RetryAfterMs),
         CurrentValue = error.HasCurrentValue ? error.CurrentValue : null,
         RequiredClusterVersion = error.RequiredClusterVersion,
-        NeedsSmallerRequest = ErrorReasons.NeedsSmallerRequest(error),
+        NeedsSmallerRequest = error.NeedsSmallerRequest,
         Index = error.Index.Length > 0 ? error.Index : null,
         IndexValues = error.IndexValues.Length > 0 ? error.IndexValues : null,
     };
@@ -135,8 +131,7 @@ internal static class Errors
     /// because that text is part of the replicated state.
     /// </summary>
     private static string MessageOf(NodeError error) => error.Code == NodeErrorCode.NotColocated
-        ? $"{error.Message}. From cluster version 3 on, allow any keys with AcrossRanges() in the SDK, "
-            + "--across-ranges in kvctl txn, or the request field across_ranges"
+        ? $"{error.Message}. Allow any keys with the request field across_ranges"
         : error.Message;
 
     private static StatusCode StatusOf(NodeErrorCode code) => code switch

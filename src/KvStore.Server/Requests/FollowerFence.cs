@@ -1,7 +1,6 @@
 using System.Globalization;
 using KvStore.Node;
 using KvStore.Protocol;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Server.Requests;
 
@@ -9,13 +8,10 @@ namespace KvStore.Server.Requests;
 internal static class FollowerFence
 {
     /// <summary>Returns the fence of a call, or 0 if it has none.</summary>
-    /// <exception cref="NodeException">The header is malformed, or the cluster version is too old.</exception>
-    public static ulong Of(RequestContext context, KvNode node)
+    /// <exception cref="NodeException">The header is malformed.</exception>
+    public static ulong Of(RequestContext context)
     {
         if (context.Request.CallHeader(CallHeaders.FollowerFence) is not { } text) return 0;
-        // Replicas of an earlier release would ignore the fence during apply.
-        _ = node.Map?.Require(ClusterFeature.Standby)
-            ?? throw new NodeException(new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet"));
         return ulong.TryParse(text, CultureInfo.InvariantCulture, out var fence) ? fence
             : throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
                 $"{CallHeaders.FollowerFence}: expected a decimal number below 2^64"));

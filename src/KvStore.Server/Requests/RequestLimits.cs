@@ -2,7 +2,6 @@ using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Server.Configuration;
 using KvStore.Server.Forwarding;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -29,8 +28,6 @@ internal sealed class RequestLimits(KvStoreServerOptions options, KvNode node)
     /// <summary>The size limit for a group's leases and their keys. A group adopts it with the next grant.</summary>
     public long LeaseBytesMax { get; } = (long)options.LeaseMebibytesMax << 20;
 
-    private bool HasLargeRecords => node.Map.Supports(ClusterFeature.LargeEtcdRecords);
-
     /// <summary>The size limit of every gRPC message that a node receives.</summary>
     public static int MessageBytesMax(KvStoreServerOptions options) =>
         CommandLimits.ForEtcd(options.ValueBytesMax).LargestBatch;
@@ -42,25 +39,16 @@ internal sealed class RequestLimits(KvStoreServerOptions options, KvNode node)
     public static int LongestKeyRead(bool isEtcd) => CommandLimits.Frozen(isEtcd, ClusterVersions.Newest).LongestKey;
 
     /// <summary>The limits for writes to a range.</summary>
-    public CommandLimits Of(RangeDescriptor range) => range.IsEtcd && HasLargeRecords ? _etcd : _ordinary;
-
-    /// <summary>The end of an error message about a write that the next cluster version would accept.</summary>
-    public static string UpgradeAdvice =>
-        $" below cluster version {ClusterFeature.LargeEtcdRecords.Version}: run kvctl cluster upgrade";
+    public CommandLimits Of(RangeDescriptor range) => range.IsEtcd ? _etcd : _ordinary;
 
     /// <summary>Checks a batch of writes.</summary>
     /// <param name="batch">The serialized commands.</param>
     /// <param name="range">The range of the batch's route, or null if this node does not know it.</param>
     /// <param name="validated">The batch, if it is accepted.</param>
-    public CommandRefusal? Check(ReadOnlyMemory<byte> batch, RangeDescriptor? range, out ValidatedCommands validated)
-    {
-        var refusal =
-            CommandValidator.Check(batch, range is null ? _ordinary : Of(range), out validated, range?.Colocation);
-        return refusal is { } found && range is { IsEtcd: true } && !HasLargeRecords && SuitsEtcd(batch)
-            ? found with { Detail = found.Detail + UpgradeAdvice } : refusal;
-    }
+    public CommandRefusal? Check(ReadOnlyMemory<byte> batch, RangeDescriptor? range, out ValidatedCommands validated) =>
+        CommandValidator.Check(batch, range is null ? _ordinary : Of(range), out validated, range?.Colocation);
 
-    /// <summary>Whether an etcd keyspace accepts the batch at the newest cluster version.</summary>
+    /// <summary>Whether an etcd keyspace accepts the batch.</summary>
     public bool SuitsEtcd(ReadOnlyMemory<byte> batch) => CommandValidator.Check(batch, _etcd, out _) is null;
 
     /// <summary>Refuses a request before it is forwarded. The leader checks a write with <see cref="Check"/>.</summary>

@@ -5,14 +5,12 @@ using Grpc.Core;
 using KvStore.Protocol.Queues;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Server.WebConsole;
 
 /// <summary>Gives <see cref="QueueAdministration"/> access to a keyspace, with the permissions of the user.</summary>
 internal sealed class ConsoleQueueStore(ConsoleCalls calls, string keyspace) : IQueueStore
 {
-    private readonly Lazy<Task<ClusterMap>> _map = new(calls.MapAsync);
     private readonly Lazy<Task<KeyspaceDescriptor?>> _identity = new(() => calls.FindKeyspaceAsync(keyspace));
 
     public IAsyncEnumerable<QueueEntry> ScanAsync(QueueInterval keys, int limit, CancellationToken cancellationToken) =>
@@ -92,8 +90,7 @@ internal sealed class ConsoleQueueStore(ConsoleCalls calls, string keyspace) : I
     {
         request.Keyspace = keyspace;
         // The keys of a queue can be in several ranges after kvctl range spread.
-        request.AcrossRanges =
-            ClusterFeature.CrossRange.IsEnabledAt((await _map.Value.ConfigureAwait(false)).ClusterVersion);
+        request.AcrossRanges = true;
         return await calls.Kv.TransactionAsync(request, OptionsWith(cancellationToken));
     }
 

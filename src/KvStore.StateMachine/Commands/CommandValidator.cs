@@ -26,15 +26,11 @@ public static class CommandValidator
     /// </summary>
     private const int KeptTransactionBytesMax = 8 << 10;
 
-    /// <summary>
-    /// Features that the commands use, and that an old cluster version or a full disk may not permit.
-    /// </summary>
+    /// <summary>The properties of the commands that decide how they are admitted and proposed.</summary>
     [Flags]
     private enum Features
     {
-        None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8, Value = 16, Increment = 32,
-        Turn = 64, IntervalDelete = 128, Load = 256, Update = 512, OmittedValue = 1024, Index = 2048,
-        Version = 4096,
+        None = 0, AcrossRanges = 1, Value = 2, Turn = 4, IntervalDelete = 8, Index = 16, Version = 32,
     }
 
     /// <returns>Null if the commands are valid.</returns>
@@ -55,7 +51,7 @@ public static class CommandValidator
         List<WriteFence>? fences = null;
         SortedSet<LeaseId>? leases = null;
         Transaction? first = null;
-        var (onlyStore, givesVersions, features) = (true, false, Features.None);
+        var (onlyStore, features) = (true, Features.None);
         foreach (var command in batch.Commands)
         {
             if (CheckKind(command, i) is { } unknown) return unknown;
@@ -63,25 +59,23 @@ public static class CommandValidator
                 is { } error)
                 return error with { Operation = i };
             onlyStore &= command.Kind is CommandKind.Put or CommandKind.Delete or CommandKind.Load;
-            if (command.Ttl.IsPresent) features |= Features.Ttl;
             if (command.Kind is CommandKind.Put or CommandKind.Increment || command.HasValue)
                 features |= Features.Value;
-            givesVersions |= command.Version != 0;
             if (command.Fence.IsPresent) AddFence(ref fences, command.Fence);
             if (command.Lease != 0) (leases ??= []).Add(new LeaseId(command.Lease));
             i++;
         }
         validated = new ValidatedCommands(rangeCommands, batch.Route, batch.Session, batch.Count)
         {
-            Fences = fences, Leases = leases?.ToList(), HasOnlyBlindWrites = onlyStore, SetsVersions = givesVersions,
-            UsesTtl = (features & Features.Ttl) != 0, AcrossRanges = (features & Features.AcrossRanges) != 0,
-            UsesCrossRangeFeatures = (features & (Features.AcrossRanges | Features.UnchangedSince)) != 0,
-            UsesSelectedGets = (features & Features.SelectedGet) != 0, StoresValues = (features & Features.Value) != 0,
-            UsesIncrementingPuts = (features & Features.Increment) != 0, UsesTurn = (features & Features.Turn) != 0,
-            DeletesIntervals = (features & Features.IntervalDelete) != 0, UsesLoad = (features & Features.Load) != 0,
-            UsesUpdates = (features & Features.Update) != 0, OmitsValues = (features & Features.OmittedValue) != 0,
-            UsesIndexes = (features & Features.Index) != 0, ParsedTransaction = first,
-            SetsVersionsInTransaction = (features & Features.Version) != 0,
+            Fences = fences,
+            Leases = leases?.ToList(),
+            HasOnlyBlindWrites = onlyStore,
+            AcrossRanges = (features & Features.AcrossRanges) != 0,
+            StoresValues = (features & Features.Value) != 0,
+            UsesTurn = (features & Features.Turn) != 0,
+            DeletesIntervals = (features & Features.IntervalDelete) != 0,
+            UsesIndexes = (features & Features.Index) != 0,
+            ParsedTransaction = first,
         };
         return null;
     }
@@ -114,14 +108,11 @@ public static class CommandValidator
         };
     }
 
-    /// <summary>
-    /// Validates a load, which is a bulk write of many puts. The features that those puts use, such as TTLs, need not
-    /// be recorded, because every cluster version that supports loads also supports those features.
-    /// </summary>
+    /// <summary>Validates a load, which is a bulk write of many puts.</summary>
     private static CommandRefusal? CheckLoad(scoped in CommandView load, CommandLimits limits,
         ref SortedSet<LeaseId>? leases, ref Features features)
     {
-        features |= Features.Load | Features.Value;
+        features |= Features.Value;
         var (path, count) = (new CommandPath(CommandKind.Load), 0);
         var reader = new WireReader(load.Value);
         while (reader.TryReadTag(out var tag))
@@ -160,19 +151,12 @@ public static class CommandValidator
 
     private static void Inspect(Transaction transaction, ref SortedSet<LeaseId>? leases, ref Features features)
     {
-        if (transaction.Compares.Any(compare => compare.HasUnchangedSince)) features |= Features.UnchangedSince;
         if (transaction.Compares.Any(compare => compare.HasIndexUnchanged)) features |= Features.Index;
-        if (transaction.Compares.Any(compare => compare.HasInteger)) features |= Features.Update;
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {
-            if (operation.Get is { } get && FilteredGet.Is(get)) features |= Features.SelectedGet;
             if (operation.Delete is { HasEnd: true }) features |= Features.IntervalDelete;
             if (operation.Put is not null) features |= Features.Value;
-            if (operation.Put is { TtlMs: not 0 } or { KeepTtl: true }) features |= Features.Ttl;
-            if (operation.Put is { HasIncrement: true }) features |= Features.Increment;
             if (operation.Put is { Version: not 0 }) features |= Features.Version;
-            if (operation.Put?.Update is not null) features |= Features.Update;
-            if (operation.Put?.Update is { OmitValue: true }) features |= Features.OmittedValue;
             if (operation.Put is { Lease: not LeaseAttachments.None } put) (leases ??= []).Add(new LeaseId(put.Lease));
             else if (operation.Transaction is { } nested) Inspect(nested, ref leases, ref features);
         }

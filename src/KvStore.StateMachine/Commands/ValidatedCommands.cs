@@ -36,29 +36,11 @@ public readonly record struct ValidatedCommands
     public bool StoresValues { get; internal init; }
     /// <summary>Whether any transaction may delete an interval.</summary>
     public bool DeletesIntervals { get; internal init; }
-    /// <summary>Whether any put explicitly sets the version of its key.</summary>
-    public bool SetsVersions { get; internal init; }
-    /// <summary>Whether any put of a transaction explicitly sets the version of its key.</summary>
-    public bool SetsVersionsInTransaction { get; internal init; }
-    /// <summary>Whether any write sets or keeps a TTL.</summary>
-    public bool UsesTtl { get; internal init; }
     /// <summary>Whether any transaction sets `across_ranges`.</summary>
     public bool AcrossRanges { get; internal init; }
-    /// <summary>Whether any transaction uses `across_ranges` or `unchanged_since`.</summary>
-    public bool UsesCrossRangeFeatures { get; internal init; }
-    /// <summary>Whether any get of a transaction has a revision, a total count, a sort order or a filter.</summary>
-    public bool UsesSelectedGets { get; internal init; }
-    /// <summary>Whether any put of a transaction has `increment`.</summary>
-    public bool UsesIncrementingPuts { get; internal init; }
-    /// <summary>Whether any transaction has an atomic update or an integer condition.</summary>
-    public bool UsesUpdates { get; internal init; }
-    /// <summary>Whether any atomic update sets `omit_value`.</summary>
-    public bool OmitsValues { get; internal init; }
     /// <summary>Whether any transaction has a condition on an index, or builds or repairs one.</summary>
     public bool UsesIndexes { get; internal init; }
 
-    /// <summary>Whether any command is a load.</summary>
-    public bool UsesLoad { get; internal init; }
     /// <summary>Whether any transaction sets `turn`, the leader's permission to update a contended key next.</summary>
     public bool UsesTurn { get; internal init; }
 

@@ -1,5 +1,4 @@
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
@@ -69,14 +68,8 @@ internal sealed class AttemptRounds(TransactionPlan plan, AttemptId id, CommitPr
         }
         yield return [.. Records.PartsToRerun().Select(Rerun)];
 
-        var known = map();
-        Entries = new IndexAttempt(plan, Records, known);
+        Entries = new IndexAttempt(plan, Records, map());
         foreach (var part in Entries.Parts.TakeWhile(_ => AreEntriesValid)) yield return [StepOf(part)];
-
-        // Without this feature, the drop of an index releases the locks of its queries. Confirming those locks proves
-        // that all locks were held together when the last part was prepared.
-        if (AreEntriesValid && !known.Supports(ClusterFeature.DropsAwaitQueries))
-            yield return [.. Entries.Parts.SkipLast(1).Where(part => part.HasConditions).Select(ConfirmLocks)];
 
         IsComplete = AreEntriesValid;
     }
@@ -112,13 +105,6 @@ internal sealed class AttemptRounds(TransactionPlan plan, AttemptId id, CommitPr
 
     private AttemptStep Rerun(int part) =>
         new(plan.Parts[part].Group, Records.Rerun(part), result => Records.Reran(part, result));
-
-    /// <summary>
-    /// A repeated Prepare would prove nothing. A former leader can answer it with the result of an earlier copy, which
-    /// precedes the drop in the log. A Rerun is always appended to the log itself.
-    /// </summary>
-    private static AttemptStep ConfirmLocks(IndexPart part) =>
-        new(part.Group, new() { RerunPart = part.ToRerun() }, Take: static _ => { });
 
     private AttemptStep Preview(int part) => Preview(
         plan.Parts[part].Group, Records.IndependentPart(part, unixSecond), result => Records.Evaluated(part, result));

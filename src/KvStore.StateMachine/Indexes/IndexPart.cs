@@ -3,7 +3,6 @@ using KvStore.Raft;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
-using KvStore.StateMachine.Transactions;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Indexes;
@@ -29,8 +28,6 @@ internal sealed class IndexPart(AttemptId attempt, IndexDescriptor index, GroupI
     public AttemptId Id { get; } = attempt with { Index = index.Id };
 
     public bool Writes => _changes.Entries.Count > 0;
-
-    public bool HasConditions => _shares.Values.Any(share => share.Checks.Count > 0);
 
     public bool IsLong => _changes.Entries.Count > QuickChangesMax;
 
@@ -69,14 +66,6 @@ internal sealed class IndexPart(AttemptId attempt, IndexDescriptor index, GroupI
                     .ToByteString(),
             }),
         },
-    };
-
-    /// <summary>Returns a command that changes nothing, and fails unless the prepared part is still held.</summary>
-    public RerunPart ToRerun() => new()
-    {
-        Attempt = Id.ToRecord(),
-        Ticket = Result!.Ticket,
-        Path = TransactionPathEncoding.Encode(new TransactionPath(Succeeded: true, Nested: [])),
     };
 
     private List<(int Position, Compare Compare)> ChecksOf(RangeDescriptor range)

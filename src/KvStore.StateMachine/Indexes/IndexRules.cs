@@ -1,5 +1,4 @@
 using System.Text;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Refusals;
 
@@ -23,12 +22,6 @@ internal static class IndexRules
         return index.Fields.Count(field => field.Each) > 1 ? new(RefusalCode.SeveralArrayFields)
             : index.Fields.Select(Problem).FirstOrDefault(problem => problem is not null);
     }
-
-    /// <summary>Returns the feature that the cluster must have before the definition is proposed.</summary>
-    public static ClusterFeature FeatureOf(IndexDefinition? index) =>
-        index?.Fields.Any(IsTenant) == true ? ClusterFeature.TenantIndexes
-        : index?.Fields.Any(field => field.Fold || field.Required) == true ? ClusterFeature.FieldOptions
-        : ClusterFeature.Indexes;
 
     private static bool IsTenant(IndexField field) => field.Type == IndexFieldType.Tenant;
 

@@ -86,8 +86,6 @@ internal sealed class Disturber
     {
         _client.Cluster.OldVersion = null;
         var version = await _client.Sdk.Cluster.UpgradeAsync();
-        // Fetch the new cluster map. The SDK emulates atomic updates until it sees the new version in a map.
-        await _client.Sdk.Cluster.MapAsync();
         Report("Upgrade", $"to version {version}", true);
     }
 

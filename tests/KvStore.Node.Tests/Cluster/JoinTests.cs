@@ -3,7 +3,6 @@ using Google.Protobuf;
 using KvStore.Node.Calls;
 using KvStore.Node.Startup;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -208,7 +207,6 @@ public class JoinTests
     {
         var cluster = VirtualCluster.Started(seed, configure: options => options with { DataGroups = 1 });
         cluster.RunFor(TimeSpan.FromSeconds(1));
-        Change(cluster, new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.ChangingMap.Version });
         return cluster;
     }
 

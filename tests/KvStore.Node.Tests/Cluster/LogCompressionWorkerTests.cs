@@ -1,6 +1,4 @@
 using System.Text;
-using KvStore.Shared.Versions;
-using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
 using KvStore.Storage.Scrubbing;
 
@@ -17,8 +15,7 @@ public sealed class LogCompressionWorkerTests : IDisposable
         Configure = static options => options with
         {
             DataGroups = 1, CheckpointLogBytes = 16 << 10, WalSegmentBytes = 64 << 10, WalTargetBytes = 1 << 20,
-            DiskReserveBytes = ReserveBytes, FirstClusterVersionMax = ClusterFeature.CompressedLogFiles.Version - 1,
-            CompressionDelay = Delay,
+            DiskReserveBytes = ReserveBytes, CompressionDelay = Delay,
         },
     };
 
@@ -29,6 +26,7 @@ public sealed class LogCompressionWorkerTests : IDisposable
     {
         Victim.RecordStores = inner => new WrappedRecordStores(directory => new Store(inner.Open(directory), this));
         foreach (var node in _cluster.Nodes) node.Start();
+        Victim.Workers.Stalled = "log compression";
         _cluster.WaitUntilReady();
         _cluster.Put("a", new string('x', 20_000));
         _cluster.RunFor(TimeSpan.FromSeconds(5));
@@ -47,28 +45,19 @@ public sealed class LogCompressionWorkerTests : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     [Fact]
-    public void Files_are_compressed_from_cluster_version_5_on_and_in_small_frames_from_6_on()
+    public void Files_are_compressed_in_small_frames()
     {
-        Assert.Equal((0, 0L), (CompressedFiles, Victim.Node.CompressionPendingBytes));
-
-        Upgrade();
+        Victim.Workers.Stalled = null;
 
         _cluster.RunUntil(() => CompressedFiles == 4 && Victim.Node.CompressionPendingBytes == 0, Delay / 2);
-        Assert.Equal(["KVZLOG01"], MagicNumbers());
-
-        MemberTests.Change(_cluster,
-            new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.SmallLogFrames.Version });
-        _cluster.Put("a2", new string('y', 20_000));
-
-        _cluster.RunUntil(() => CompressedFiles == 9, Delay / 2);
-        Assert.Equal(["KVZLOG01", "KVZLOG02"], MagicNumbers());
+        Assert.Equal(["KVZLOG02"], MagicNumbers());
     }
 
     [Fact]
     public void The_files_of_an_overwritten_log_are_neither_compressed_nor_pending_while_they_are_young()
     {
         _cluster.Put("a", new string('y', 20_000));
-        Upgrade();
+        Victim.Workers.Stalled = null;
         _cluster.RunFor(Delay / 2);
         Assert.Equal((0, 0L), (CompressedFiles, Victim.Node.CompressionPendingBytes));
 
@@ -78,8 +67,6 @@ public sealed class LogCompressionWorkerTests : IDisposable
     [Fact]
     public void On_a_scarce_disk_reclamation_waits_for_compression()
     {
-        Victim.Workers.Stalled = "log compression";
-        Upgrade();
         _cluster.RunUntil(() => Victim.Node.CompressionPendingBytes > 0, Limit);
         Victim.Disk.CapacityBytes = Victim.Disk.UsedBytes + ReserveBytes * 3 / 2;
         _hasGarbage = true;
@@ -97,9 +84,6 @@ public sealed class LogCompressionWorkerTests : IDisposable
         .. CompressedNames.Select(name => UncachedReads.ReadAll(Victim.Disk, $"{Directory}/{name}"))
             .Select(content => Encoding.ASCII.GetString(content, 0, sizeof(ulong))).Distinct(),
     ];
-
-    private void Upgrade() => MemberTests.Change(_cluster,
-        new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.CompressedLogFiles.Version });
 
     private sealed class Store(IRecordStore inner, LogCompressionWorkerTests test) : ForwardingRecordStore(inner)
     {

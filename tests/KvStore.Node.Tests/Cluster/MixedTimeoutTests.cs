@@ -70,21 +70,6 @@ public sealed class MixedTimeoutTests : IDisposable
     }
 
     [Fact]
-    public void Before_the_upgrade_voters_promise_only_what_an_earlier_release_honours()
-    {
-        _cluster.Configure = options => options with { FirstClusterVersionMax = 7, LeaseReads = true };
-        Start(voters: Raised);
-        Assert.True(ReadsAlone());
-
-        IsolateLeader();
-        // An earlier release ignores the file.
-        RestartVoters(voter => voter.Disk.DeleteFile($"{DirectoryOf(voter)}/PROMISE"));
-        Overwrite();
-
-        Assert.False(ReadsAlone());
-    }
-
-    [Fact]
     public void Beside_voters_of_an_earlier_release_every_read_asks_a_quorum()
     {
         _cluster.Network.Filter = (_, _, frame) =>

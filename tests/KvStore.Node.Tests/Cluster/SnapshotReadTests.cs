@@ -123,18 +123,6 @@ public class SnapshotReadTests
         Assert.Contains(error.Code, (NodeErrorCode[])[NodeErrorCode.Unavailable, NodeErrorCode.DeadlineExceeded]);
     }
 
-    [Fact]
-    public void It_is_refused_below_cluster_version_3()
-    {
-        using var cluster = new VirtualCluster(seed: 7);
-        cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
-        foreach (var node in cluster.Nodes) node.Start();
-        cluster.WaitUntilReady();
-        var error = Assert.Throws<NodeException>(() => Take(cluster, cluster.Nodes[0])).Error;
-        Assert.Equal(NodeErrorCode.FailedPrecondition, error.Code);
-        Assert.Contains("kvctl cluster upgrade", error.Message, StringComparison.Ordinal);
-    }
-
     private static IReadOnlyList<RangeRevision> Take(VirtualCluster cluster, VirtualNode node,
         SnapshotScope? scope = null) =>
         cluster.Run(node.Node.Snapshots.TakeAsync(scope ?? AllKeys, cluster.SoonEnough));

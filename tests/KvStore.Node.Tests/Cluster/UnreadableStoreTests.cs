@@ -1,6 +1,6 @@
 using KvStore.Node.Membership;
+using KvStore.Node.Peer;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
 using KvStore.Tests;
@@ -18,10 +18,10 @@ public class UnreadableStoreTests
         {
             Configure = options => options with { CheckpointLogBytes = 8 << 10 },
         };
-        var victim = cluster.Nodes[0];
+        var victim = cluster.Nodes[2];
         var stores = new UnreadableStores { FailsWhileReclaiming = failsWhileReclaiming };
         victim.RecordStores = inner => stores with { Inner = inner };
-        cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
+        cluster.Network.Filter = PreventRepairs;
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();
         var (corrupt, other) = (cluster.RangeOf("apple").Group,
@@ -94,10 +94,10 @@ public class UnreadableStoreTests
         {
             Configure = options => options with { CheckpointLogBytes = 8 << 10 },
         };
-        var victim = cluster.Nodes[0];
+        var victim = cluster.Nodes[2];
         var stores = new UnreadableStores();
         victim.RecordStores = inner => stores with { Inner = inner };
-        cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
+        cluster.Network.Filter = PreventRepairs;
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();
         var corrupt = cluster.RangeOf("apple").Group;
@@ -112,10 +112,8 @@ public class UnreadableStoreTests
             Assert.NotNull(cluster.StatusOf(victim, corrupt).StoppedReason);
         }
         stores.Broken[0] = null;
-        cluster.Network.Filter = null;
-        cluster.RunFor(TimeSpan.FromSeconds(1));
         var before = cluster.Map.Find(corrupt)!.Replicas.Single(replica => replica.Node == victim.Id);
-        MemberTests.Change(cluster, new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.ChangingMap.Version });
+        cluster.Network.Filter = (_, _, frame) => frame.SnapshotRequest is null;
         cluster.RunUntil(() => cluster.Map.Find(corrupt) is { Wanted.Count: 0 } group && group.Replicas.Count == 3
             && group.Replicas.All(replica => replica.Id != before.Id), TimeSpan.FromSeconds(30),
             () => string.Join("; ", victim.Node.Status().Replicas));
@@ -138,10 +136,10 @@ public class UnreadableStoreTests
                 CheckpointLogBytes = 8 << 10, WalSegmentBytes = SegmentBytes, WalTargetBytes = TargetBytes,
             },
         };
-        var victim = cluster.Nodes[0];
+        var victim = cluster.Nodes[2];
         var stores = new UnreadableStores();
         victim.RecordStores = inner => stores with { Inner = inner };
-        cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
+        cluster.Network.Filter = PreventRepairs;
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();
         var corrupt = cluster.RangeOf("apple").Group;
@@ -158,6 +156,10 @@ public class UnreadableStoreTests
         Assert.NotNull(cluster.StatusOf(victim, corrupt).StoppedReason);
         cluster.WaitUntilConverged(cluster.RangeOf(other).Group);
     }
+
+    /// <summary>Drops a node's requests for a copy of its store, and for a new replica.</summary>
+    private static bool PreventRepairs(NodeId from, NodeId to, PeerFrame frame) => frame.SnapshotRequest is null
+        && frame.Calls.All(call => call.Command?.ChangeClusterMap?.ReseedReplica is null);
 
     private sealed record UnreadableStores : IRecordStoreFactory
     {

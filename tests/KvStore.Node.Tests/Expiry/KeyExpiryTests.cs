@@ -1,6 +1,5 @@
 using System.Text;
 using KvStore.Node.Expiry;
-using KvStore.Node.Tests.Cluster;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -106,19 +105,6 @@ public sealed class KeyExpiryTests
         cluster.Put(Key, "written meanwhile");
         Assert.InRange(store.Keys, Keys - 3 * ExpiryTasks.BatchKeys, Keys);
         cluster.RunUntil(() => store.Keys == 1, TimeSpan.FromSeconds(1));
-    }
-
-    [Fact]
-    public void A_ttl_is_refused_below_cluster_version_3()
-    {
-        using var cluster = new VirtualCluster(seed: 7);
-        cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
-        foreach (var node in cluster.Nodes) node.Start();
-        cluster.WaitUntilReady();
-        var error = Assert.Throws<NodeException>(() => Put(cluster, seconds: 1)).Error;
-        Assert.Equal(NodeErrorCode.FailedPrecondition, error.Code);
-        Assert.NotEqual(TimeSpan.Zero, error.RetryAfter);
-        Assert.Contains("kvctl cluster upgrade", error.Message, StringComparison.Ordinal);
     }
 
     private static GroupId GroupOf(VirtualCluster cluster) => cluster.RangeOf(Key).Group;

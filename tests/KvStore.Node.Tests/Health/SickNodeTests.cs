@@ -188,15 +188,6 @@ public sealed class SickNodeTests : IDisposable
         _cluster.PutUntilAcknowledged(_key, "still available");
     }
 
-    [Fact]
-    public void An_earlier_cluster_version_refuses_an_eviction()
-    {
-        using var old = VirtualCluster.Started(1, configure: options => options with { FirstClusterVersionMax = 7 });
-
-        Assert.Contains("requires version 8", TrySetEviction(old, old.Nodes[0], true)?.Message,
-            StringComparison.Ordinal);
-    }
-
     private void SetEviction(bool evicted, VirtualNode? node = null) =>
         Assert.Null(TrySetEviction(_cluster, node ?? _victim, evicted));
 

@@ -84,21 +84,5 @@ public sealed class StarvationTests : IDisposable
         Assert.Equal(Ailment.None, AilmentOf(victim));
     }
 
-    /// <summary>Release 0.8.0 reports waits of 5 ms as 227 µs.</summary>
-    [Theory, InlineData(227u, "None"), InlineData(1u, "Starved")]
-    public void The_short_delays_of_the_previous_release_are_scaled_up(uint reportedUs, string expected)
-    {
-        _cluster.Network.Filter = (_, _, frame) =>
-        {
-            if (frame.Health is not null) frame.Health = new() { SchedulingDelayUs = reportedUs };
-            return true;
-        };
-        var victim = _cluster.Nodes[0];
-        StarvedNode.Starve(_cluster, victim, new(TimeSpan.FromMilliseconds(14), 15));
-        _cluster.RunFor(TimeSpan.FromSeconds(20));
-
-        Assert.Equal(expected, $"{AilmentOf(victim)}");
-    }
-
     private static Ailment AilmentOf(VirtualNode node) => node.Node.Health.Status.Ailment;
 }

@@ -1,4 +1,3 @@
-using KvStore.Node.Tests.Cluster;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
@@ -32,25 +31,6 @@ public sealed class IndexCatalogTests
         Assert.Equal(MapChange.None(id), Create(ByEmail));
         Assert.Equal(RefusalCode.IndexExists, Create(new(ByEmail) { Unique = false }).Refusal?.Code);
         Assert.Equal(RefusalCode.InvalidPointer, Create(Index("x", new IndexField { Pointer = "/a~" })).Refusal?.Code);
-    }
-
-    [Fact]
-    public void A_folded_required_or_tenant_field_needs_its_cluster_version()
-    {
-        using var world = new VirtualCluster(3);
-        world.Network.Filter = EarlierReleases.SayNothingOfVersions;
-        foreach (var node in world.Nodes) node.Start();
-        world.WaitUntilReady();
-        IndexField[] fields = [new() { Pointer = "/a", Fold = true }, new() { Pointer = "/a", Required = true }];
-        foreach (var field in fields)
-        {
-            var creating = world.Up.First().Node.Indexes.CreateAsync(Index("a", field), world.SoonEnough);
-            Assert.Contains("requires version 7",
-                Assert.Throws<NodeException>(() => world.Run(creating)).Message, StringComparison.Ordinal);
-        }
-        var local = world.Up.First().Node.Indexes.CreateAsync(ByTenantEmail, world.SoonEnough);
-        Assert.Contains("requires version 8",
-            Assert.Throws<NodeException>(() => world.Run(local)).Message, StringComparison.Ordinal);
     }
 
     [Fact]

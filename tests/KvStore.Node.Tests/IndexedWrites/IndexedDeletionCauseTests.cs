@@ -15,14 +15,11 @@ namespace KvStore.Node.Tests.IndexedWrites;
 public sealed class IndexedDeletionCauseTests
 {
     [Theory]
-    [InlineData(8U, false)]
-    [InlineData(8U, true)]
-    [InlineData(9U, false)]
-    [InlineData(9U, true)]
-    public void Every_replica_records_why_an_indexed_record_was_deleted(uint version, bool isApart)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Every_replica_records_why_an_indexed_record_was_deleted(bool isApart)
     {
-        var world = VirtualCluster.Started(seed: 1, nodes: 3,
-            configure: options => options with { DataGroups = 4, FirstClusterVersionMax = version });
+        var world = VirtualCluster.Started(seed: 1, nodes: 3, configure: options => options with { DataGroups = 4 });
         using var cluster = new IndexedCluster(world, isApart);
         var owner = cluster.OtherGroup("acct/");
         var lease = cluster.Call(owner, new() { GrantLease = new() { TimeToLiveUs = 600_000_000 } }).Id;
@@ -35,8 +32,7 @@ public sealed class IndexedDeletionCauseTests
         world.RunFor(TimeSpan.FromSeconds(2));
 
         Assert.Equal("", cluster.AssertExact());
-        string[] expected = version < 9
-            ? ["acct/1 None", "acct/2 None", "acct/3 None"] : ["acct/1 Expired", "acct/2 LeaseEnded", "acct/3 None"];
+        string[] expected = ["acct/1 Expired", "acct/2 LeaseEnded", "acct/3 None"];
         foreach (var node in world.Nodes)
         {
             var range = node.Node.Reads.Applied(cluster.Records.Group).Find(cluster.Records.Id)!;

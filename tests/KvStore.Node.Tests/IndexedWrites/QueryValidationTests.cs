@@ -12,12 +12,10 @@ namespace KvStore.Node.Tests.IndexedWrites;
 /// <summary>A transaction has found an index empty, and a rival adds a record while it waits for a group.</summary>
 public sealed class QueryValidationTests
 {
-    [Theory]
-    [InlineData(8)]
-    [InlineData(9)]
-    public void A_query_in_the_group_of_the_coordinator_conflicts_with_a_rival(uint version)
+    [Fact]
+    public void A_query_in_the_group_of_the_coordinator_conflicts_with_a_rival()
     {
-        using var cluster = Start(version);
+        using var cluster = Start();
         var transaction = Txn.If(Unchanged(cluster, cluster.Email),
             [Txn.Put("acct/1", User("ann")), Txn.Put("z", "1")], []);
         var waiting = SendAndHold(cluster, transaction, cluster.RangeOf("z").Group);
@@ -29,12 +27,10 @@ public sealed class QueryValidationTests
         Assert.Equal("ann=2", cluster.AssertExact());
     }
 
-    [Theory]
-    [InlineData(8)]
-    [InlineData(9)]
-    public void Only_one_rival_commits_when_the_queried_index_is_dropped(uint version)
+    [Fact]
+    public void Only_one_rival_commits_when_the_queried_index_is_dropped()
     {
-        using var cluster = Start(version);
+        using var cluster = Start();
         var distant = cluster.RangeOf("z").Group;
         cluster.Move(cluster.Email, cluster.RangeOf("m").Group, from: []);
         cluster.Move(cluster.Tag, distant, from: []);
@@ -54,12 +50,10 @@ public sealed class QueryValidationTests
         cluster.AssertExact();
     }
 
-    [Theory]
-    [InlineData(8)]
-    [InlineData(9)]
-    public void A_query_of_one_of_two_indexes_commits_without_a_rival(uint version)
+    [Fact]
+    public void A_query_of_one_of_two_indexes_commits_without_a_rival()
     {
-        using var cluster = Start(version);
+        using var cluster = Start();
         cluster.Move(cluster.Tag, cluster.RangeOf("z").Group, from: []);
         var transaction = Txn.If(Unchanged(cluster, cluster.Email), [Txn.Put("acct/1", User("ann", "admin"))], []);
 
@@ -67,17 +61,16 @@ public sealed class QueryValidationTests
         Assert.Equal("ann=1", cluster.AssertExact());
     }
 
-    internal static IndexedCluster Start(uint version)
+    private static IndexedCluster Start()
     {
-        var world = VirtualCluster.Started(seed: 1, nodes: 3,
-            configure: options => options with { DataGroups = 4, FirstClusterVersionMax = version });
+        var world = VirtualCluster.Started(seed: 1, nodes: 3, configure: options => options with { DataGroups = 4 });
         var cluster = new IndexedCluster(world, isApart: false);
 
         world.RunUntil(() => world.Map.Indexes.All(index => index.State == IndexState.Ready), MovingCluster.Enough);
         return cluster;
     }
 
-    internal static Compare Unchanged(IndexedCluster cluster, KeyspaceId index)
+    private static Compare Unchanged(IndexedCluster cluster, KeyspaceId index)
     {
         var range = cluster.World.Map.Resolve(index, default)!;
         var revision = cluster.Machine(range.Group).Owned.Find(range.Id)!.Store.Revision;

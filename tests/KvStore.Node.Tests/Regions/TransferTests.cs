@@ -1,6 +1,4 @@
-using KvStore.Node.Peer;
 using KvStore.Node.Tests.Cluster;
-using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.StateMachine.Placement;
 using Xunit.Abstractions;
 using static KvStore.Node.Tests.HandOffs.MovingCluster;
@@ -92,29 +90,6 @@ public sealed class TransferTests(ITestOutputHelper output)
             world.RunUntil(() => sent == 3, Enough);
             return world.Clock.Now - began;
         }
-    }
-
-    [Fact]
-    public void A_large_state_shares_its_frame_with_no_record()
-    {
-        using var cluster = new DistantCluster();
-        var (world, group) = (cluster.World, cluster.GroupOf("a"));
-        world.Run(cluster.PutAsync("a", new string('v', ChunkBytes)));
-        // Make the group's state larger than one snapshot chunk. The transaction reads the large value, and the client
-        // session stores that result as part of the state.
-        var read = Txn.Command(Txn.Of(Txn.Get("a"), Txn.Put("a", "1")));
-        read.Sequence = 1;
-        var session = world.OpenSession(group);
-        var batch = VirtualBatch.Of(world.RangeOf("a"), world.SoonEnough, (session, group), read);
-        world.WaitForLeaderOf(group).Node.Writes.Propose(batch);
-        world.Run(batch.Done);
-
-        List<SnapshotChunk> chunks = [];
-        world.Network.Sent = (_, _, frame) => chunks.AddRange(frame.Chunks);
-        world.Network.Filter = EarlierReleases.TakeNoStatePieces;
-        world.RunUntil(Reseed(cluster, ValueBytes), Enough);
-        Assert.InRange(chunks[0].State.CalculateSize(), ChunkBytes, int.MaxValue);
-        Assert.Empty(chunks[0].Records);
     }
 
     [Fact]

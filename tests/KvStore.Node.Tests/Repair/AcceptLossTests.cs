@@ -58,16 +58,6 @@ public sealed class AcceptLossTests
         cluster.AssertAllKeysAreReadable();
     }
 
-    [Fact]
-    public void An_older_cluster_version_refuses_both_calls()
-    {
-        using var cluster = new RottingCluster(seed: 1, version: 8);
-
-        Action[] calls = [() => List(cluster), () => Accept(cluster)];
-        Assert.All(calls, call =>
-            Assert.Equal(NodeErrorReason.ClusterVersionTooLow, Assert.Throws<NodeException>(call).Error.Reason));
-    }
-
     private static RottingCluster StartWithLostKey()
     {
         var cluster = new RottingCluster(seed: 1);

@@ -1,7 +1,6 @@
 using KvStore.Node.Peer;
 using KvStore.Node.Tests.Cluster;
 using KvStore.Node.Tests.HandOffs;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
@@ -78,25 +77,6 @@ public sealed class RecordRepairTests
         cluster.WaitUntilHealed();
 
         Assert.Equal(ValueOf(Keys[0]), world.Get(Keys[0], ReadConsistency.Stale, victim));
-    }
-
-    [Fact]
-    public void No_record_is_requested_until_the_cluster_version_is_raised()
-    {
-        using var cluster = new RottingCluster(seed: 1, version: 8);
-        var world = cluster.World;
-        world.Network.Sent = (_, _, frame) => Assert.DoesNotContain(frame.Calls, IsFetch);
-        foreach (var (node, key) in world.Nodes.Zip(Keys)) cluster.Corrupt(node, key);
-        foreach (var (node, key) in world.Nodes.Zip(Keys)) cluster.FailToRead(node, key);
-        world.RunFor(TimeSpan.FromSeconds(5));
-
-        world.Network.Sent = null;
-        MemberTests.Change(world, new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.FetchedRecords.Version });
-        cluster.WaitUntilHealed();
-
-        cluster.AssertAllKeysAreReadable();
-
-        static bool IsFetch(GroupCall call) => call.Query?.RecordFetch is not null;
     }
 
     [Fact]

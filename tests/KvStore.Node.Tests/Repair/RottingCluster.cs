@@ -2,7 +2,6 @@ using System.Text;
 using KvStore.Node.Tests.Cluster;
 using KvStore.Raft;
 using KvStore.Simulation.MemoryStorage;
-using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Tests.Repair;
@@ -20,7 +19,7 @@ internal sealed class RottingCluster : IDisposable
 
     /// <param name="wrap">Changes the behaviour of a node's stores.</param>
     /// <param name="probesValues">Whether a sole voter reads the values that a write needs, as servers do.</param>
-    public RottingCluster(ulong seed, uint version = ClusterVersions.Newest, int nodes = 3,
+    public RottingCluster(ulong seed, int nodes = 3,
         Func<VirtualNode, IRecordStore, IRecordStore>? wrap = null, bool probesValues = false, int dataGroups = 2)
     {
         World = new VirtualCluster(seed, nodes)
@@ -29,7 +28,6 @@ internal sealed class RottingCluster : IDisposable
             {
                 CheckpointLogBytes = 8 << 10,
                 FollowerLagBytesMax = 1 << 10,
-                FirstClusterVersionMax = version,
                 ReplicasPerGroup = nodes,
                 ProbesValues = probesValues,
                 DataGroups = dataGroups,

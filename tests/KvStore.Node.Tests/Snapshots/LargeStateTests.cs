@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using KvStore.Node.Memory;
-using KvStore.Node.Tests.Cluster;
 using KvStore.Node.Tests.HandOffs;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
@@ -23,36 +22,14 @@ public sealed class LargeStateTests : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     [Fact]
-    public void A_state_above_the_frame_limit_is_kept_from_earlier_releases_and_sent_to_this_one()
+    public void A_state_above_the_frame_limit_is_sent_in_pieces()
     {
         var follower = FillWithoutFollower(mebibytes: 65);
-        var chunks = 0;
-        World.Network.Sent = (_, _, frame) => chunks += frame.Chunks.Count(chunk => chunk.GroupId == Group.Value);
-        World.Network.Filter = EarlierReleases.TakeNoStatePieces;
 
         follower.Start();
-        World.RunFor(TimeSpan.FromSeconds(3));
-        World.Put("a1", "the group continues");
-        Assert.Equal(0, chunks);
 
-        World.Network.Filter = null;
         World.RunUntil(() => World.StatusOf(follower, Group).Sessions == 65, MovingCluster.Enough);
         World.WaitUntilConverged(Group);
-    }
-
-    [Fact]
-    public void An_earlier_release_receives_a_state_that_fits_in_one_chunk()
-    {
-        var follower = FillWithoutFollower(mebibytes: 2);
-        var sessions = new HashSet<int>();
-        World.Network.Sent = (_, _, frame) => sessions.UnionWith(frame.Chunks
-            .Where(chunk => chunk.State?.GroupId == Group.Value).Select(chunk => chunk.State.Sessions.Count));
-        World.Network.Filter = EarlierReleases.TakeNoStatePieces;
-
-        follower.Start();
-
-        World.WaitUntilConverged(Group);
-        Assert.Equal([2], sessions);
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using KvStore.Shared.Versions;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Tests.Snapshots;
@@ -7,13 +6,12 @@ public sealed class RecordPackTests
 {
     private const int Keys = 150;
 
-    [Theory, InlineData(false), InlineData(true)]
-    public void Small_records_are_packed_only_if_the_cluster_version_allows_it(bool isEnabled)
+    [Fact]
+    public void Small_records_are_packed()
     {
         using var cluster = VirtualCluster.Started(1, configure: options => options with
         {
             DataGroups = 1, CheckpointLogBytes = 4 << 10, FollowerLagBytesMax = 1000,
-            FirstClusterVersionMax = ClusterFeature.PackedSnapshots.Version - (isEnabled ? 0u : 1u),
         });
         var group = cluster.RangeOf("a").Group;
         var leader = cluster.WaitForLeaderOf(group);
@@ -30,8 +28,7 @@ public sealed class RecordPackTests
         cluster.WaitUntilReady();
         cluster.WaitUntilConverged(group);
 
-        Assert.NotEmpty(isPacked);
-        Assert.Equal(isEnabled, isPacked.Contains(true));
+        Assert.Contains(true, isPacked);
         for (var key = 0; key < Keys; key++)
             Assert.Equal(ValueOf(key), cluster.Get($"a{key}", ReadConsistency.Stale, follower));
     }

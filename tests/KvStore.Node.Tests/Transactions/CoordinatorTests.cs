@@ -1,5 +1,4 @@
 using KvStore.Node.Calls;
-using KvStore.Node.Tests.Cluster;
 using KvStore.StateMachine.Protos.Commands;
 using static KvStore.Node.Tests.StateMachine.Transactions.Txn;
 
@@ -149,21 +148,5 @@ public class CoordinatorTests
         var refusal = Assert.Throws<NodeException>(() => cluster.World.Run(mixed)).Error;
         Assert.Contains("the only command of its batch", refusal.Message, StringComparison.Ordinal);
         Assert.Null(cluster.World.Get(a));
-    }
-
-    [Fact]
-    public void Below_cluster_version_3_the_error_names_the_upgrade()
-    {
-        using var world = new VirtualCluster(9);
-        world.Network.Filter = EarlierReleases.SayNothingOfVersions;
-        foreach (var node in world.Nodes) node.Start();
-        world.WaitUntilReady();
-        var transaction = Of(Put("a", "1"), Put("z", "1"));
-        transaction.AcrossRanges = true;
-        var range = world.RangeOf("a");
-        var refused = world.Propose(world.WaitForLeaderOf(range.Group), range, Command(transaction));
-        var error = Assert.Throws<NodeException>(() => world.Run(refused)).Error;
-        Assert.Equal(NodeErrorCode.FailedPrecondition, error.Code);
-        Assert.Contains("kvctl cluster upgrade", error.Message, StringComparison.Ordinal);
     }
 }

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using KvStore.Node.Tests.Cluster;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using static KvStore.Node.Tests.StateMachine.Transactions.Txn;
@@ -43,19 +42,6 @@ public sealed class IncrementingPutTests
         var batch = new RangeCommands { Commands = { Command(Of(put)) } };
         var refusal = CommandValidator.Check(batch.ToByteArray(), new(), out _);
         Assert.EndsWith("increment: cannot be combined with value or keep_value", refusal?.Message);
-    }
-
-    [Fact]
-    public void Below_cluster_version_4_the_error_names_the_upgrade()
-    {
-        using var world = new VirtualCluster(3);
-        world.Network.Filter = EarlierReleases.SayNothingOfVersions;
-        foreach (var node in world.Nodes) node.Start();
-        world.WaitUntilReady();
-        var range = world.RangeOf("a");
-        var refused = world.Propose(world.WaitForLeaderOf(range.Group), range, Command(Of(Add("a", 1))));
-        Assert.Contains("requires version 4: run kvctl cluster upgrade",
-            Assert.Throws<NodeException>(() => world.Run(refused)).Error.Message, StringComparison.Ordinal);
     }
 
     private static TransactionOperation Add(string key, long delta)

@@ -1,8 +1,6 @@
-using System.Diagnostics;
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Client.Indexes;
 using static KvStore.Server.Tests.Access.UserCluster;
@@ -188,49 +186,6 @@ public sealed class TenantViewTests(UserCluster cluster) : IClassFixture<UserClu
             await Assert.ThrowsAsync<KvPermissionDeniedException>(
                 () => user.Indexes.CountAsync("global/", name, new() { Equal = ["acme"] }));
         await Assert.ThrowsAsync<KvNotFoundException>(() => user.Indexes.CountAsync("global/acme/", "company"));
-    }
-
-    [Fact]
-    [Trait("Category", "Long")]
-    public async Task Views_are_missing_indexes_while_nodes_of_an_earlier_release_may_run()
-    {
-        var old = new SingleNode();
-        var data = Directory.CreateDirectory(old.Options.DataDirectory).FullName;
-        var archive = Path.Combine(TestPaths.Root, "tests", "releases", "0.1.0", "volume.tar.xz");
-        using (var tar = Process.Start("tar", ["--no-same-owner", "-xJf", archive, "-C", data]))
-            await tar.WaitForExitAsync();
-        await old.InitializeAsync();
-        try
-        {
-            using var channel = GrpcChannel.ForAddress(old.Endpoint);
-            await new Protocol.V1.Members.MembersClient(channel).RaiseClusterVersionAsync(new() { ClusterVersion = 8 });
-            await using var client = await old.ConnectAsync();
-            await client.Indexes.CreateAsync(new("tenants/", "login", KvIndexField.Tenant(), new("/login")));
-
-            Func<Task>[] calls =
-            [
-                () => client.Indexes.DescribeAsync("tenants/acme/", "login"),
-                () => client.Indexes.QueryAsync("tenants/acme/", "login"),
-                () => client.Indexes.CountAsync("tenants/acme/", "login"),
-                () => client.Indexes.VerifyAsync("tenants/acme/", "login"),
-            ];
-            foreach (var call in calls)
-            {
-                var refusal = await Assert.ThrowsAsync<KvNotFoundException>(call);
-                Assert.Equal(KvErrorReason.IndexNotFound, refusal.Reason);
-                Assert.Contains("kvctl cluster upgrade", refusal.Message, StringComparison.Ordinal);
-            }
-            Assert.False((await DropAsync(channel.CreateCallInvoker(), "tenants/acme/")).Existed);
-            Assert.Empty(await client.Indexes.ListAsync("tenants/acme/"));
-            Assert.Equal(0, await client.Indexes.CountAsync("tenants/", "login", new() { Equal = ["acme"] }));
-
-            await client.Cluster.UpgradeAsync();
-            Assert.Equal(0, await client.Indexes.CountAsync("tenants/acme/", "login"));
-        }
-        finally
-        {
-            await old.DisposeAsync();
-        }
     }
 
     private static Task<Protocol.V1.DropIndexResponse> DropAsync(CallInvoker node, string prefix) =>

@@ -48,7 +48,7 @@ public sealed class LimitsPageTests
             $"{Size(settings.ValueBytesMax)} (`ValueBytesMax`, at most {Size(CommandLimits.OrdinaryValueBytesMax)})",
             Invalid);
         yield return ("Key or value in an etcd keyspace",
-            $"`ValueBytesMax`, at most {Size(CommandLimits.EtcdBytesMax)}, from cluster version 4 on", Invalid);
+            $"`ValueBytesMax`, at most {Size(CommandLimits.EtcdBytesMax)}", Invalid);
         yield return ("Size of a request, batch or transaction", Size(CommandLimits.BatchBytesMax), Invalid);
         var rest = CommandLimits.BatchBytesMax - TransactionLimits.ResponseBytesMax;
         yield return ("Size of a transaction's response",
@@ -136,7 +136,7 @@ public sealed class LimitsPageTests
         yield return ("Idempotency keys and their results per group",
             $"half of `SessionMebibytesMax`, each for {NamedSessions.TimeToLiveMicroseconds / 1_000_000} s", Exhausted);
         yield return ("Results over 1 KiB of idempotency keys per group", "an eighth of `SessionMebibytesMax`",
-            "From cluster version 6 on, the oldest are [reduced to digests](#idempotency-keys).");
+            "The oldest are [reduced to digests](#idempotency-keys).");
     }
 
     private static string Count(double number) => number.ToString("N0", CultureInfo.InvariantCulture);

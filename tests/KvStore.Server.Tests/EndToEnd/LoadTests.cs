@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -138,34 +137,6 @@ public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDis
             change(load.Puts[1]);
             return load;
         }
-    }
-
-    [Fact]
-    public async Task Before_the_cluster_upgrade_a_node_refuses_loads_and_updates_and_the_SDK_sends_puts()
-    {
-        var old = new SingleNode();
-        var data = Directory.CreateDirectory(old.Options.DataDirectory).FullName;
-        var archive = Path.Combine(TestPaths.Root, "tests", "releases", "0.1.0", "volume.tar.xz");
-        using (var tar = Process.Start("tar", ["--no-same-owner", "-xJf", archive, "-C", data]))
-            await tar.WaitForExitAsync();
-        await old.InitializeAsync();
-        using var channel = GrpcChannel.ForAddress(old.Endpoint);
-        await using (var client = await old.ConnectAsync())
-        {
-            await client.LoadAsync([new("loaded/1", "1"), new("loaded/2", "2")]);
-            Assert.Equal(2, await client.CountAsync(KvRange.Prefix("loaded/")));
-            Assert.Equal(3, (await client.UpdateAsync("loaded/1", KvUpdate.Increment(2))).Number);
-        }
-        var update = new TransactionPut { Key = Bytes("n"), Update = new() { KeepMaximum = 1 } };
-        var tooNew = await Assert.ThrowsAsync<RpcException>(() => new Kv.KvClient(channel)
-            .TransactionAsync(new() { Success = { new TransactionOperation { Put = update } } }).ResponseAsync);
-        Assert.Contains("requires version 5", tooNew.Status.Detail, StringComparison.Ordinal);
-        var refusal = await Assert.ThrowsAsync<RpcException>(
-            () => new Kv.KvClient(channel).LoadAsync(LoadOf("loaded/3")).ResponseAsync);
-        await old.DisposeAsync();
-        Assert.Contains("a load requires version 4", refusal.Status.Detail, StringComparison.Ordinal);
-        Assert.Equal(KvStore.Node.NodeErrorReason.ClusterVersionTooLow, Requests.Errors.Of(refusal)!.Reason);
-        Assert.Equal(4U, Requests.Errors.Of(refusal)!.RequiredClusterVersion);
     }
 
     private static LoadRequest LoadOf(params string[] keys) =>

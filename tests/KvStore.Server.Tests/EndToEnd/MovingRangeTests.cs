@@ -51,7 +51,7 @@ public sealed class MovingRangeTests(SingleNode node) : IClassFixture<SingleNode
             () => kv.GetAsync(new GetRequest { Key = key, Route = route }).ResponseAsync);
         var error = Error.Parser.ParseFrom(refused.Trailers.GetValueBytes("kvstore-error-bin"));
         Assert.Equal((ErrorCode.EpochNotMatch, parts[1].Id, "default"),
-            (error.Code, error.Range.RangeId, error.RangeKeyspace));
+            (error.Code, error.Range.RangeId, error.Range.Keyspace));
         Assert.Equal(key, (await kv.GetAsync(new GetRequest { Key = key })).Kv.Value);
     }
 

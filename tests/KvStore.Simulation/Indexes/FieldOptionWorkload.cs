@@ -1,9 +1,7 @@
 using KvStore.Linearizability.Indexes;
-using KvStore.Shared.Versions;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.Running;
 using KvStore.Simulation.Workloads;
-using KvStore.StateMachine.Placement;
 
 namespace KvStore.Simulation.Indexes;
 
@@ -35,9 +33,7 @@ internal sealed class FieldOptionWorkload(SimulationRun run) : IWorkload
         }
     }
 
-    /// <summary>An upgrade is abandoned if a corrupt node stays down, so the cluster may lack the options.</summary>
-    public Task ReadAllAsync(SimulatedClient client) => run.NewestMap().Supports(ClusterFeature.FieldOptions)
-        ? new TableOwner(client, _table).AuditAsync() : Task.CompletedTask;
+    public Task ReadAllAsync(SimulatedClient client) => new TableOwner(client, _table).AuditAsync();
 
     public void Finish() => _table.CheckWrites(run.CrossGroup.Log.All.Select(each => each.Write));
 }

@@ -1,9 +1,7 @@
 using KvStore.Linearizability.Indexes;
-using KvStore.Shared.Versions;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.Running;
 using KvStore.Simulation.Workloads;
-using KvStore.StateMachine.Placement;
 
 namespace KvStore.Simulation.Indexes;
 
@@ -50,8 +48,6 @@ internal sealed class IndexWorkload(SimulationRun run) : IWorkload
 
     public async Task ReadAllAsync(SimulatedClient client)
     {
-        // The cluster may still lack index support, because its upgrade is abandoned if a corrupt node stays down.
-        if (!run.NewestMap().Supports(ClusterFeature.Indexes)) return;
         await Task.WhenAll(AllTables.Select(table => new TableOwner(NewClient(), table).AuditAsync()));
         if (await new TableReader(client, _claims).ReadRecordsAsync() is not { } claims) return;
         foreach (var race in _winners.Keys)

@@ -28,7 +28,7 @@ internal sealed class TableReader(SimulatedClient client, IndexedTable table)
                 return await call(node, ClientBatch.DeadlineOf(node, CallTime));
             }
             catch (NodeException e) when (e.Error.Reason is NodeErrorReason.IndexNotReady
-                or NodeErrorReason.IndexNotFound or NodeErrorReason.ClusterVersionTooLow)
+                or NodeErrorReason.IndexNotFound)
             {
                 return null;
             }

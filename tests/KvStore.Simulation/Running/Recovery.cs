@@ -1,6 +1,5 @@
 using KvStore.Node;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.Simulation.World;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
@@ -106,7 +105,7 @@ internal sealed class Recovery(SimulationRun run)
     private bool HasSettled(VirtualNode node) =>
         node.IsUp && node.Node.Map is { } map
         && map.Revision == run.Cluster.Up.Max(other => other.Node.Map?.Revision ?? 0)
-        && (!map.Supports(ClusterFeature.ChangingMap) || MapChangePlanner.Of(map, Silence) is null)
+        && MapChangePlanner.Of(map, Silence) is null
         && map.Groups.All(
             group => group.Wanted.Count == 0 && !group.Replicas.Any(map.IsLost)
             && (group.Id == GroupId.Meta

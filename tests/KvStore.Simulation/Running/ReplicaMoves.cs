@@ -1,6 +1,5 @@
 using KvStore.Node.Calls;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.Simulation.World;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -32,9 +31,7 @@ internal sealed class ReplicaMoves(SimulationRun run)
         var up = run.Cluster.Nodes.Where(node => node.IsUp && !node.IsFrozen && node.Node.Map is not null).ToList();
         if (up.Count == 0) return;
         var asked = _random.Pick(up);
-        var map = asked.Node.Map!;
-        var change = !map.Supports(ClusterFeature.ChangingMap)
-            ? new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.ChangingMap.Version } : Pick(map);
+        var change = Pick(asked.Node.Map!);
         run.Cluster.Trace.Line(() => $"node {asked.Id} is asked for {change}");
         asked.Node.Writes.Propose(
             GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, asked.Clock.Now + AnswerTime,

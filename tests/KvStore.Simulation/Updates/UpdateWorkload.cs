@@ -1,9 +1,7 @@
-using KvStore.Shared.Versions;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.CrossGroup;
 using KvStore.Simulation.Running;
 using KvStore.Simulation.Workloads;
-using KvStore.StateMachine.Placement;
 
 namespace KvStore.Simulation.Updates;
 
@@ -61,18 +59,14 @@ internal sealed class UpdateWorkload(SimulationRun run) : IWorkload
 
     private async Task TradeAsync(SimulatedClient client)
     {
-        // Some clients start sending atomic updates before the cluster is upgraded. They keep retrying, so their
-        // updates arrive before all nodes know of the upgrade.
-        var isEarly = client.Number % 4 == 0;
         while (!client.IsOver && !run.IsHalted)
         {
             await run.CrossGroup.Pace.WaitAsync(client);
             var shop = new ShopClient(client, client.Random.Pick(_shops));
-            var usesUpdates = isEarly || run.NewestMap().Supports(ClusterFeature.AtomicUpdates);
             await (client.Random.Next(10) switch
             {
                 0 => shop.AuditAsync(),
-                var other when other == 1 || !usesUpdates => shop.SellByCompareAndSwapAsync(),
+                1 => shop.SellByCompareAndSwapAsync(),
                 2 or 3 => shop.RestockAsync(),
                 _ => shop.SellAsync(),
             });

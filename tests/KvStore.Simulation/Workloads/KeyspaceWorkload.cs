@@ -3,7 +3,6 @@ using KvStore.Node;
 using KvStore.Node.Calls;
 using KvStore.Node.Keyspaces;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.Running;
 using KvStore.Simulation.World;
@@ -66,7 +65,7 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
         {
             Name = name, SplitAnywhere = true, Origin = new() { RequestId = client.Random.Next() | 1 },
         };
-        wanted.Origin.OwnLocks = run.NewestMap().Supports(ClusterFeature.OwnLocks) && client.Random.Chance(50);
+        wanted.Origin.OwnLocks = client.Random.Chance(50);
         var created =
             await client.CallAsync(null, node => node.Node.Keyspaces.CreateAsync(wanted, Deadline(node)));
         if (created.Answer is not { } keyspace) return null;

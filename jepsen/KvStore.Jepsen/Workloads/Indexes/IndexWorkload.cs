@@ -15,28 +15,21 @@ namespace KvStore.Jepsen.Workloads.Indexes;
 /// </summary>
 internal sealed class IndexWorkload : IWorkload
 {
-    private const string People = "i/people/", Claims = "r/claims/", SetUp = "set-up-indexes";
+    private const string People = "i/people/", Claims = "r/claims/";
     private const string FirstOfPair = People + "a/a", SecondOfPair = People + "z/z", Claimants = Claims + "t/";
-    private const int IndexClusterVersion = 6, TenantClusterVersion = 8;
 
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(40);
-    private static readonly ModelIndex[] Ordinary = [.. ModelIndex.All.Where(index => !index.IsUnique)];
+    private static readonly ModelIndex[] Indexes = [.. ModelIndex.All, .. ModelIndex.Local];
+
+    /// <summary>These indexes exist before the load, so every copy must have them.</summary>
+    private static readonly ModelIndex[] Unique = [.. Indexes.Where(index => index.IsUnique)];
+
     private static readonly ModelIndex[] Claimed = [ModelIndex.Names, ModelIndex.Handles];
     private static readonly string[] Keys =
         [.. from tenant in ModelIndex.Tenants from name in "r s0 s1".Split() select $"{People}{tenant}/{name}"];
 
     private long _stamps, _claims;
     private WorkloadContext _site = null!;
-
-    /// <summary>The indexes in use, of which the unique ones exist. An upgrade adds some during the run.</summary>
-    private volatile ModelIndex[] _indexes = [];
-
-    /// <summary>The indexes that existed before the load, which every copy must have.</summary>
-    private ModelIndex[] _initial = [];
-
-    private bool IsSetUp => _indexes.Length > 0;
-
-    private bool HasTenantIndexes => _indexes.Contains(ModelIndex.Handles);
 
     public string PickCut(Random random) => random.Next(4) switch
     {
@@ -48,21 +41,22 @@ internal sealed class IndexWorkload : IWorkload
     public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
     {
         _site = site;
-        if ((await site.Client.Current.Cluster.MapAsync(cancellationToken)).ClusterVersion >= IndexClusterVersion)
-            await SetUpAsync(site.Client.Current);
-        _initial = [.. _indexes.Where(index => index.IsUnique)];
+        var client = site.Client.Current;
+        foreach (var index in Unique)
+            await client.Indexes.CreateAsync(index.On(People), cancellationToken: cancellationToken);
+        foreach (var index in Claimed)
+            await client.Indexes.CreateAsync(index.On(Claims), cancellationToken: cancellationToken);
+        await PutPairAsync(client, FirstOfPair, SecondOfPair);
     }
 
     public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var random = actor.Random;
-        await ((IsSetUp, actor.Role == RecordingClientRole.Reader, random.Next(20)) switch
+        await ((actor.Role == RecordingClientRole.Reader, random.Next(20)) switch
         {
-            (false, true, _) => actor.ReadAsync(People, SetUp, SetUpAsync),
-            (true, true, < 3) => actor.ReadAsync(People, "build-or-drop", client => BuildOrDropAsync(client, random)),
-            (true, true, 3) when !HasTenantIndexes => actor.ReadAsync(People, SetUp, SetUpAsync),
-            (true, true, _) => actor.ReadAsync(People, IndexHistory.Audit, client => AuditAsync(client, random)),
-            (true, false, < 3) => ClaimAsync(actor),
+            (true, < 3) => actor.ReadAsync(People, "build-or-drop", client => BuildOrDropAsync(client, random)),
+            (true, _) => actor.ReadAsync(People, IndexHistory.Audit, client => AuditAsync(client, random)),
+            (false, < 3) => ClaimAsync(actor),
             _ => actor.WriteAsync(People, "write-document", null, async client =>
                 await IsUniqueAsync(WriteAsync(client, random))),
         });
@@ -72,10 +66,7 @@ internal sealed class IndexWorkload : IWorkload
     /// <summary>The cluster has been healed, so a failed call ends the run with its exception.</summary>
     public async Task<bool> FinishAsync(RecordingClient actor)
     {
-        // An upgrade may end so late that the clients have not used an index yet.
-        if (!await FinalReads.RepeatAsync(() => actor.ReadAsync(People, SetUp, SetUpAsync))
-            || !await FinalReads.RepeatAsync(() => ClaimAsync(actor)))
-            return false;
+        if (!await FinalReads.RepeatAsync(() => ClaimAsync(actor))) return false;
         await AuditCopiesAsync(actor, _site.Client.Current);
         if (_site.Promoted is { } promoted) await AuditCopiesAsync(actor, promoted);
         return true;
@@ -94,15 +85,15 @@ internal sealed class IndexWorkload : IWorkload
 
     private async Task AuditCopiesAsync(RecordingClient actor, KvClient client)
     {
-        foreach (var index in _indexes.Where(index => !index.IsUnique)) await BuildAsync(client, index.On(People));
+        foreach (var index in Indexes.Where(index => !index.IsUnique)) await BuildAsync(client, index.On(People));
         var copies = await client.ScanAsync(KvRange.All, new KvScanOptions { Content = KvScanContent.KeysOnly })
             .Select(entry => entry.KeyText).Where(key => key.EndsWith(FirstOfPair, StringComparison.Ordinal))
             .Select(key => key[..^FirstOfPair.Length]).ToListAsync();
         foreach (var copy in copies.Union([""]))
         {
             // A copy may lack the ordinary indexes, which are dropped from time to time.
-            await AuditAllAsync(copy + People, _initial);
-            await AuditAllAsync(copy + Claims, _initial.Intersect(Claimed));
+            await AuditAllAsync(copy + People, Unique);
+            await AuditAllAsync(copy + Claims, Claimed);
         }
 
         async Task AuditAllAsync(string prefix, IEnumerable<ModelIndex> required)
@@ -122,7 +113,7 @@ internal sealed class IndexWorkload : IWorkload
 
     private async Task<JsonNode?> BuildOrDropAsync(KvClient client, Random random)
     {
-        var index = Pick(random, [.. _indexes.Where(each => !each.IsUnique)]);
+        var index = Pick(random, [.. Indexes.Where(each => !each.IsUnique)]);
         if (random.Next(4) == 0) return await client.Indexes.DropAsync(People, index.Name);
         return (await client.Indexes.BeginCreateAsync(index.On(People))).State.ToString();
     }
@@ -130,7 +121,7 @@ internal sealed class IndexWorkload : IWorkload
     private async Task<JsonNode?> AuditAsync(KvClient client, Random random)
     {
         var (query, count) = random.Next(3) == 0 ? ModelQuery.DrawForPair(random.Next)
-            : (ModelQuery.Draw(random.Next, Pick(random, _indexes)), default(int?));
+            : (ModelQuery.Draw(random.Next, Pick(random, Indexes)), default(int?));
         try
         {
             var audit = await QueryAsync(client, People, query, await client.ReadRecordsAsync(People));
@@ -163,22 +154,11 @@ internal sealed class IndexWorkload : IWorkload
         }
     }
 
-    private async Task<JsonNode?> SetUpAsync(KvClient client)
-    {
-        ModelIndex[] indexes = (await client.Cluster.MapAsync()).ClusterVersion < TenantClusterVersion
-            ? [.. ModelIndex.All] : [.. ModelIndex.All, .. ModelIndex.Local];
-        foreach (var index in indexes.Where(each => each.IsUnique)) await client.Indexes.CreateAsync(index.On(People));
-        foreach (var index in indexes.Intersect(Claimed)) await client.Indexes.CreateAsync(index.On(Claims));
-        await PutPairAsync(client, FirstOfPair, SecondOfPair);
-        _indexes = indexes;
-        return null;
-    }
-
     /// <summary>Two steps claim each name or handle, each for two keys of a tenant that a split cuts in two.</summary>
     private Task<bool> ClaimAsync(RecordingClient actor)
     {
         var number = Interlocked.Increment(ref _claims);
-        var member = HasTenantIndexes && number % 4 < 2 ? ModelIndex.Handles.Name : ModelIndex.Names.Name;
+        var member = number % 4 < 2 ? ModelIndex.Handles.Name : ModelIndex.Names.Name;
         var name = $"{member}-{number / 2}";
         return actor.WriteAsync(Claims, IndexHistory.Claim, name, async client =>
             (await Task.WhenAll(TryAsync(client, 'a', name), TryAsync(client, 'z', name.ToUpperInvariant())))
@@ -190,24 +170,23 @@ internal sealed class IndexWorkload : IWorkload
 
     private Task WriteAsync(KvClient client, Random random)
     {
-        // Before the unique indexes exist, their fields are left out, because duplicates would stop the builds.
-        var (key, other, indexes) = (Pick(random, Keys), Pick(random, Keys), IsSetUp ? _indexes : Ordinary);
+        var (key, other) = (Pick(random, Keys), Pick(random, Keys));
         return random.Next(12) switch
         {
             0 => client.DeleteAsync(key).AsTask(),
             1 => client.DeleteAsync(
                 new KvRange(key, Keys.ElementAtOrDefault(Array.IndexOf(Keys, key) + 2) ?? SecondOfPair)),
             2 or 3 => client.UpdateAsync(key,
-                KvUpdate.JsonMergePatch(ModelDocuments.DrawPatch(random.Next, NextStamp(), indexes))).AsTask(),
+                KvUpdate.JsonMergePatch(ModelDocuments.DrawPatch(random.Next, NextStamp(), Indexes))).AsTask(),
             4 or 5 => PutAsync(client, key, Document(), TimeSpan.FromMilliseconds(random.Next(20, 500))),
             6 when key != other => client.Transaction().AcrossRanges()
                 .Then(KvOperation.Put(key, Document()), KvOperation.Delete(other)).CommitAsync().AsTask(),
-            7 when IsSetUp => PutPairAsync(client, FirstOfPair, SecondOfPair),
-            8 when IsSetUp => PutPairAsync(client, SecondOfPair, FirstOfPair),
+            7 => PutPairAsync(client, FirstOfPair, SecondOfPair),
+            8 => PutPairAsync(client, SecondOfPair, FirstOfPair),
             _ => PutAsync(client, key, Document()),
         };
 
-        string Document() => ModelDocuments.Draw(random.Next, NextStamp(), indexes);
+        string Document() => ModelDocuments.Draw(random.Next, NextStamp(), Indexes);
     }
 
     private static async Task PutAsync(KvClient client, string key, string value, TimeSpan? timeToLive = null) =>

@@ -4,7 +4,6 @@ using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 
@@ -41,8 +40,6 @@ internal sealed class HotKeyScheduler(Func<NodeView> view, GroupCalls calls, ITi
         if (pendingKeys.Count > PendingKeysMax)
             throw Error(NodeErrorCode.InvalidArgument,
                 $"pending_keys: {pendingKeys.Count} keys; the limit is {PendingKeysMax}");
-        var map = view().Map ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
-        map.Require(ClusterFeature.Turns);
         var replica = view().Find(range.Group)
             ?? throw Error(NodeErrorCode.NotLeader, $"this node has no replica of group {range.Group}");
         if (!replica.View.IsLeader) throw new NodeException(replica.NotLeaderError());

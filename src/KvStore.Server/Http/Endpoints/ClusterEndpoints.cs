@@ -3,7 +3,6 @@ using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Backups;
 using KvStore.Server.Http.Json;
-using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using NodeState = KvStore.Protocol.V1.NodeState;
 
@@ -40,8 +39,6 @@ internal static class ClusterEndpoints
     public static async Task CreateKeyspaceAsync(HttpCall call)
     {
         var request = await call.ReadJsonAsync(ReadNewKeyspace).ConfigureAwait(false);
-        // A leader of an earlier release would ignore the option.
-        if (request.OwnLocks) call.Ranges.Map.Require(ClusterFeature.OwnLocks);
         request.RequestId = RequestIdOf(call, request.Name);
         await call.CallAsync<CreateKeyspaceRequest, Protocol.V1.KeyspaceDescriptor>(request).ConfigureAwait(false);
         call.SendNoContent();

@@ -1,12 +1,10 @@
 extern alias sdk;
 using Google.Protobuf;
-using KvStore.Node;
 using KvStore.Protocol.Queues;
 using KvStore.Protocol.V1;
 using KvStore.Server.Http.Json;
 using KvStore.Server.Memory;
 using KvStore.Server.Requests;
-using KvStore.Shared.Versions;
 using sdk::KvStore.Client.Internal.Recipes;
 using sdk::KvStore.Client.Internal.Recipes.Jobs;
 
@@ -39,7 +37,6 @@ internal sealed class NewJobs(HttpCall call)
         _jobsByCounter.TryAdd(keys.Sequence, []);
         if (json.Text("id") is { } id)
         {
-            call.Ranges.Map.Require(ClusterFeature.JobIds);
             json.Memory.Add(24 * (ParsingMemory.ObjectBytes + keys.Waiting.Length + id.Length));
             var add = WithChosenIds.Add(keys, QueueTable.ChosenId(id), payload, QueueEndpoints.DueOrNow(due),
                 isOptional);

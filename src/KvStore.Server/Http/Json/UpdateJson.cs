@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Google.Protobuf;
 using KvStore.Protocol.V1;
-using KvStore.Shared.Versions;
 
 namespace KvStore.Server.Http.Json;
 
@@ -36,8 +35,7 @@ internal sealed class UpdateJson(HttpCall call)
         {
             if (operation.Transaction is { } nested) OmitDocuments(call, nested);
             else if (operation.Put?.Update is { } update && IsPatch(update))
-                update.OmitValue = call.Supports(ClusterFeature.OmittedValues)
-                    && RequestHeaders.ApplyMinimalPreference(call.Exchange);
+                update.OmitValue = RequestHeaders.ApplyMinimalPreference(call.Exchange);
         }
     }
 

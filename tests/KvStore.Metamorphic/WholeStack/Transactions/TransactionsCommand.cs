@@ -1,6 +1,5 @@
 using System.CommandLine;
 using KvStore.Simulation.Planting;
-using KvStore.StateMachine.Placement;
 using KvStore.Tools;
 
 namespace KvStore.Metamorphic.WholeStack.Transactions;
@@ -13,9 +12,6 @@ internal static class TransactionsCommand
     /// <summary>Some combinations are rare, so the requested seeds may lack them.</summary>
     private const int FurtherSeedsMax = 150;
 
-    /// <summary>This cluster version locks the queries of a transaction, whereas later ones preview them.</summary>
-    private const uint OldVersionMin = 8;
-
     private static readonly SeedsCommand Command = new("transactions",
         "Runs generated transactions on simulated clusters, and checks them for strict serializability.",
         first: 0, runs: 42);
@@ -24,10 +20,6 @@ internal static class TransactionsCommand
 
     private static readonly Option<TransactionFaults?> FaultsOption = Command.Line.Choice<TransactionFaults?>(
         "--faults", null, [.. Enum.GetValues<TransactionFaults>()], "Skips the seeds with other faults");
-
-    private static readonly Option<uint?> OldVersionOption = Command.Line.OptionalNumber<uint>(
-        "--old-version", OldVersionMin, ClusterVersions.Newest - 1,
-        "Skips the seeds that start at the newest cluster version, and starts the others at this one");
 
     private static readonly Option<bool>
         CoverageOption = Command.Line.Flag("--coverage",
@@ -43,8 +35,7 @@ internal static class TransactionsCommand
     public static SeedRunner RunnerOf(string[] words)
     {
         var parsed = Command.Line.ParseOrThrow(words);
-        var oldVersion = parsed.GetValue(OldVersionOption);
-        return new SeedRunner(seed => new TransactionsRun(seed, coverage: new(), trace: null, oldVersion).RunAsync())
+        return new SeedRunner(seed => new TransactionsRun(seed, coverage: new(), trace: null).RunAsync())
         {
             FirstSeed = 0,
             Selects = SelectionOf(parsed),
@@ -60,7 +51,6 @@ internal static class TransactionsCommand
         bool Selects(ulong seed) => new TransactionsSetup(seed) is var setup
             && (parsed.GetValue(FaultsOption) is not { } faults || setup.Faults == faults)
             && !parsed.GetValue(setup.Groups == 1 ? AcrossGroupsOption : OneGroupOption)
-            && (setup.StartsAtOldVersion || parsed.GetValue(OldVersionOption) is null)
             && (setup.OnlyRaces || !parsed.GetValue(RacesOption));
     }
 
@@ -68,10 +58,8 @@ internal static class TransactionsCommand
     {
         var coverage = new CommitCoverage();
         var plant = Plant.Activate(parsed);
-        var oldVersion = parsed.GetValue(OldVersionOption);
-        var repeated = oldVersion is null ? plant : $"{plant} --old-version {oldVersion}";
         var hasPassed = await SeedsCommand.RunSeedsAsync(
-            Seeds().Where(SelectionOf(parsed)), seed => $"{Name} --seed {seed} --trace{repeated}", RunSeedAsync,
+            Seeds().Where(SelectionOf(parsed)), seed => $"{Name} --seed {seed} --trace{plant}", RunSeedAsync,
             Summarize);
 
         if (!LacksCoverage()) return hasPassed;
@@ -90,7 +78,7 @@ internal static class TransactionsCommand
         async Task<string?> RunSeedAsync(ulong seed)
         {
             var trace = parsed.GetValue(TraceOption) ? Console.Out : null;
-            var run = new TransactionsRun(seed, coverage, trace, oldVersion);
+            var run = new TransactionsRun(seed, coverage, trace);
             var violation = await run.RunAsync();
             Console.WriteLine($"seed {seed}: {run}");
             return violation;

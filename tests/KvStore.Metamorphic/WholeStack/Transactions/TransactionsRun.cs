@@ -25,15 +25,12 @@ internal sealed class TransactionsRun
     private long? _upgradeBegan, _upgradeReachedAllNodes;
     private bool _isOver;
 
-    public TransactionsRun(ulong seed, CommitCoverage coverage, TextWriter? trace = null, uint? oldVersion = null)
+    public TransactionsRun(ulong seed, CommitCoverage coverage, TextWriter? trace = null)
     {
         var setup = new TransactionsSetup(seed);
         (_faults, _startsAtOldVersion, _onlyRaces) = (setup.Faults, setup.StartsAtOldVersion, setup.OnlyRaces);
 
-        _world = new StackWorld(seed, new SimulationOptions
-        {
-            Trace = trace, Upgrades = _startsAtOldVersion, OldVersion = oldVersion,
-        });
+        _world = new StackWorld(seed, new SimulationOptions { Trace = trace, Upgrades = _startsAtOldVersion });
         _groups = Math.Min(setup.Groups, _world.Primary.Core.Shape.DataGroups);
         _random = new Random(_world.Random.Next(int.MaxValue));
         _scene = _onlyRaces ? GeneratorScene.OfRaces(_random) : new GeneratorScene(_random);

@@ -15,25 +15,23 @@ internal sealed class Indexes(StackWorld world) : Workload(world)
     public const string Prefix = "m/", Region = "eu/", Tenants = Prefix + Region;
 
     private const string Users = "user/";
-    private const uint TenantClusterVersion = 8;
 
     private static readonly KvIndexField Name = new("/name");
     private static readonly KvIndexDefinition Global = new($"h/{Users}", "name", Name) { IsUnique = true },
         Local = new(Prefix, "name", KvIndexField.Tenant(segments: 2, Users), Name) { IsUnique = true };
+    private static readonly KvIndexDefinition[] All = [Global, Local];
 
     private readonly NameClaims _claims = new(world);
-    private KvIndexDefinition[] _indexes = [];
 
     public override async Task PrepareAsync(Caller caller)
     {
-        _indexes = World.Primary.Core.NewestMap()!.ClusterVersion < TenantClusterVersion ? [Global] : [Global, Local];
-        foreach (var index in _indexes) await caller.Client.Indexes.CreateAsync(index);
+        foreach (var index in All) await caller.Client.Indexes.CreateAsync(index);
         await caller.Client.PutAsync($"{Tenants}t/logo", ModelDocuments.Malformed);
     }
 
     public override async Task StepAsync(Caller caller)
     {
-        var tenant = _indexes.Contains(Local) && World.Random.Chance(70) ? World.Random.Pick(ModelIndex.Tenants) : null;
+        var tenant = World.Random.Chance(70) ? World.Random.Pick(ModelIndex.Tenants) : null;
         var (index, folder) = tenant is null ? (Global, $"h/{Users}") : (Local, $"{Tenants}{tenant}/{Users}");
         var (client, number) = (caller.Client, World.Random.Next(6));
         var (key, isOwner) = ($"{folder}{number}", number == 0);
@@ -60,7 +58,7 @@ internal sealed class Indexes(StackWorld world) : Workload(world)
 
     public override async Task FinishAsync(KvClient client)
     {
-        foreach (var index in _indexes)
+        foreach (var index in All)
         {
             var definition = (await client.Indexes.DescribeAsync(index.Prefix, index.Name)).Definition;
             Require(definition.Equals(index), () => $"the index on {index.Prefix} has another definition");

@@ -130,18 +130,13 @@ public sealed class UpdateApplyTests
         Assert.Equal("[1,2]", groups.Get("p"));
     }
 
-    [Theory]
-    [InlineData(5u)]
-    [InlineData(6u)]
-    public void An_update_can_omit_its_value_from_version_6_on(uint version)
+    [Fact]
+    public void An_update_can_omit_its_value()
     {
-        using var cluster =
-            VirtualCluster.Started(1, nodes: 1, options => options with { FirstClusterVersionMax = version });
+        using var cluster = VirtualCluster.Started(1, nodes: 1);
         var reply = Send(cluster, new AtomicUpdate(Update.Add(7)) { OmitValue = true });
-        if (version == 5) Assert.Equal(NodeErrorReason.ClusterVersionTooLow, reply.Error!.Reason);
-        else
-            Assert.Equal(new UpdateResult { Key = Bytes("a"), Number = 7, Changed = true, ValueOmitted = true },
-                reply.Answer.Response().Results[0].Put.Update);
+        Assert.Equal(new UpdateResult { Key = Bytes("a"), Number = 7, Changed = true, ValueOmitted = true },
+            reply.Answer.Response().Results[0].Put.Update);
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Etcd.V3;
@@ -189,54 +188,6 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
             FailsAsync(StatusCode.Unavailable, "no leader", demanding.CreateAsync(EtcdWatchCall.Of(Key("a")))),
             FailsAsync(StatusCode.Unavailable, "leader changed", resuming.CreateAsync(EtcdWatchCall.Of(Key("a")))));
         Assert.Empty((await etcd.RangeAsync(new() { Key = Bytes("a"), Serializable = true })).Kvs);
-    }
-
-    [Fact]
-    [Trait("Category", "Long")]
-    public async Task A_cluster_version_that_is_too_low_names_the_command_that_upgrades_it()
-    {
-        var old = new EtcdNode();
-        var data = Directory.CreateDirectory(old.Node.Options.DataDirectory).FullName;
-        var archive = Path.Combine(TestPaths.Root, "tests", "releases", "0.1.0", "volume.tar.xz");
-        using (var tar = Process.Start("tar", ["--no-same-owner", "-xJf", archive, "-C", data]))
-            await tar.WaitForExitAsync();
-        await old.InitializeAsync();
-        using var channel = EtcdNode.Dial(old.Node.Endpoint);
-        var etcd = old.Etcd;
-        using var watch = etcd.Watch();
-
-        Task[] calls = [etcd.RangeAsync(Key("a")), etcd.PutAsync("a"), etcd.GrantAsync(), watch.NextAsync()];
-        foreach (var call in calls)
-            await FailsAsync(StatusCode.FailedPrecondition,
-                "the cluster version is 1, but the etcd API requires version 3: run kvctl cluster upgrade", call);
-        var members = new Protocol.V1.Members.MembersClient(channel);
-        await members.RaiseClusterVersionAsync(new() { ClusterVersion = 3 }, Patient);
-        await Patiently.UntilAsync(IsServedAsync, "the upgraded keyspace has its first revision");
-
-        Func<Task> addRole = () => new Auth.AuthClient(channel).RoleAddAsync(new() { Name = "r" }).ResponseAsync,
-            raiseAlarm = () => etcd.Maintenance.AlarmAsync(
-                new() { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace }).ResponseAsync;
-        await FailsAsync(StatusCode.FailedPrecondition, "the cluster version is 3, but managing the users of an "
-            + "etcd keyspace requires version 4: run kvctl cluster upgrade", addRole());
-        await FailsAsync(StatusCode.FailedPrecondition,
-            "the cluster version is 3, but raising an alarm requires version 4: run kvctl cluster upgrade",
-            raiseAlarm());
-        await members.RaiseClusterVersionAsync(new() { ClusterVersion = 4 }, Patient);
-        await addRole();
-        await raiseAlarm();
-        await old.DisposeAsync();
-
-        async Task<bool> IsServedAsync()
-        {
-            try
-            {
-                return (await etcd.RangeAsync(Key("a"))).Header.Revision == 1;
-            }
-            catch (RpcException e) when (e.StatusCode == StatusCode.FailedPrecondition)
-            {
-                return false;
-            }
-        }
     }
 
     private static Task InvalidAsync(string text, Task call) => FailsAsync(StatusCode.InvalidArgument, text, call);
