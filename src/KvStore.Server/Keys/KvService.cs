@@ -254,9 +254,16 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
 
         operation.Fence = head.Fence;
         batch.Operations.Add(operation);
-        return limits.Check(batch.ToByteArray(), range, out var validated) is not { } refusal
-            ? operation.Transaction is null ? validated : CrossRangeMarker.Mark(validated, range)
-            : throw new NodeException(NodeError.Of(refusal with { Operation = null }));
+        var refusal = limits.Check(batch.ToByteArray(), range, out var validated);
+        // Only a batch promises an order that a transaction across ranges would lose.
+        if (refusal is { Status: CommandStatus.NotColocated })
+        {
+            operation.Transaction!.AcrossRanges = true;
+            refusal = limits.Check(batch.ToByteArray(), range, out validated);
+        }
+
+        if (refusal is { } found) throw new NodeException(NodeError.Of(found with { Operation = null }));
+        return operation.Transaction is null ? validated : CrossRangeMarker.Mark(validated, range);
     }
 
     private ValidatedCommands CommandsOf(RangeDescriptor range, Batch writes)

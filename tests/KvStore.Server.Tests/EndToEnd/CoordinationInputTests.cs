@@ -62,15 +62,12 @@ public sealed class CoordinationInputTests(SingleNode node) : IClassFixture<Sing
     }
 
     [Fact]
-    public async Task Keys_that_are_not_colocated()
+    public async Task A_transaction_needs_no_flag_for_keys_that_are_not_colocated()
     {
-        var apart = new TransactionRequest { Success = { Put("c/1"), Put("d/1") } };
-        var error =
-            await RefusedAsync(() => Client.TransactionAsync(apart).ResponseAsync, StatusCode.InvalidArgument,
-                ErrorCode.NotColocated, "d/1");
-        Assert.Equal(("d/1", "c/1"), (error.Key.ToStringUtf8(), error.OtherKey.ToStringUtf8()));
-        await AbsentAsync("c/1");
-        await AbsentAsync("d/1");
+        var response = await Client.TransactionAsync(new() { Success = { Put("c/apart"), Put("z/apart") } });
+
+        Assert.Equal((true, 2), (response.Succeeded, response.Results.Count));
+        Assert.NotNull((await Client.GetAsync(new() { Key = ByteString.CopyFromUtf8("z/apart") })).Kv);
     }
 
     [Fact]

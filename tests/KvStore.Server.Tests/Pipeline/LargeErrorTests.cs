@@ -71,8 +71,12 @@ public sealed class LargeErrorTests
         {
             Put = new() { Key = ByteString.CopyFromUtf8($"{each}/".PadRight(4096, each)) },
         });
-        Assert.Equal(NodeErrorCode.NotColocated,
-            (await ErrorOfAsync(kv.TransactionAsync(new() { Success = { apart } }))).Code);
+        var ordered = new WriteInOrderRequest
+        {
+            Key = apart.First().Put.Key,
+            Batch = new() { Operations = { new Operation { Transaction = new() { Success = { apart } } } } },
+        };
+        Assert.Equal(NodeErrorCode.NotColocated, (await ErrorOfAsync(kv.WriteInOrderAsync(ordered))).Code);
         Assert.Equal(NodeErrorCode.NotFound, (await ErrorOfAsync(
             kv.GetAsync(new() { Keyspace = new('é', 20_000), Key = ByteString.CopyFromUtf8("k") }))).Code);
     }
