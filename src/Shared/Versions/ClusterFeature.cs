@@ -3,29 +3,19 @@ namespace KvStore.Shared.Versions;
 /// <summary>
 /// A feature that requires a cluster version. This table is compiled into the server, the SDK, the backup library and
 /// kvctl. Nodes of an older release cannot apply the commands of a newer version, so a feature stays disabled until
-/// the version is raised. The version of a released feature must never change.
+/// the version is raised. The version of a released feature must never change. A feature up to the minimum version is
+/// listed only while the replay of old logs, or other code that runs before the raise, depends on it.
 /// </summary>
 /// <param name="version">The first cluster version that has the feature.</param>
 /// <param name="name">A singular noun phrase that names the feature in the error message.</param>
 internal sealed class ClusterFeature(uint version, string name)
 {
     public static readonly ClusterFeature ChangingMap = new(2, "changing nodes or replicas");
-    public static readonly ClusterFeature ExplicitVersions = new(2, "a put with an explicit version");
-    public static readonly ClusterFeature HoldingHistory = new(2, "continuous backup");
-    public static readonly ClusterFeature Recovery = new(2, "recovery from quorum loss");
-    public static readonly ClusterFeature Restoring = new(2, "restoring a backup");
-    public static readonly ClusterFeature Users = new(2, "managing users and roles");
 
     public static readonly ClusterFeature Balancing = new(3, "balancing");
-    public static readonly ClusterFeature CrossRange = new(3, "a transaction across ranges or with unchanged_since");
     public static readonly ClusterFeature Etcd = new(3, "the etcd API");
-    public static readonly ClusterFeature ExplicitCompaction = new(3, "explicit compaction");
-    public static readonly ClusterFeature KeyspaceLeases = new(3, "a lease that belongs to a keyspace");
     public static readonly ClusterFeature Keyspaces = new(3, "creating or changing a keyspace");
-    public static readonly ClusterFeature KeyTtl = new(3, "a key TTL");
-    public static readonly ClusterFeature Migrating = new(3, "a migration");
     public static readonly ClusterFeature MovingRanges = new(3, "splitting, moving or merging ranges");
-    public static readonly ClusterFeature Queries = new(3, "a query by revision, total count, sort order or filter");
     public static readonly ClusterFeature Reconciling = new(3, "reconciling fences and leases after a recovery");
     public static readonly ClusterFeature RecordedBackups = new(3, "recording a backup");
     /// <summary>
@@ -33,7 +23,6 @@ internal sealed class ClusterFeature(uint version, string name)
     /// also record the cluster version.
     /// </summary>
     public static readonly ClusterFeature SaturatingVersions = new(3, "a key version that stops at its maximum");
-    public static readonly ClusterFeature Snapshots = new(3, "a snapshot");
     public static readonly ClusterFeature SpreadPrefixes = new(3, "spreading a prefix");
 
     /// <summary>
@@ -41,91 +30,52 @@ internal sealed class ClusterFeature(uint version, string name)
     /// merge changes no revision. A merged range records the revisions that it has skipped.
     /// </summary>
     public static readonly ClusterFeature CompleteHandOffs = new(4, "moving a range with its compaction and quota");
-    public static readonly ClusterFeature EtcdAuth = new(4, "managing the users of an etcd keyspace");
     public static readonly ClusterFeature ExtendedEtcdLeases = new(4, "extending etcd leases after an election");
-    public static readonly ClusterFeature IncrementingPuts = new(4, "an increment in a transaction");
     /// <summary>Keys above 4 KiB, values above 3 MiB, and transactions under etcd's rules.</summary>
     public static readonly ClusterFeature LargeEtcdRecords = new(4, "a large record in an etcd keyspace");
     public static readonly ClusterFeature LargeEtcdResults = new(4, "a large result in an etcd keyspace");
-    public static readonly ClusterFeature Loads = new(4, "a load");
     /// <summary>Nodes have regions and can change their zones, and keyspaces have placement policies.</summary>
     public static readonly ClusterFeature Regions = new(4, "a placement policy");
-    public static readonly ClusterFeature RestartingGroups = new(4, "restarting a group that has lost all replicas");
     public static readonly ClusterFeature SpaceAlarms = new(4, "raising an alarm");
-    public static readonly ClusterFeature Turns = new(4, "a turn on a contended key");
 
     public static readonly ClusterFeature BoundedRetries = new(5, "limiting the stored results that an entry returns");
-    public static readonly ClusterFeature CompressedLogFiles = new(5, "compressing log files");
     public static readonly ClusterFeature IdempotencyKeys = new(5, "an idempotency key");
     public static readonly ClusterFeature MovingLargeRevisions = new(5, "moving a revision of more than 64 MiB");
     public static readonly ClusterFeature LockSurvival = new(5, "giving locks the strongest survival goal");
-    /// <summary>
-    /// Abandoning a keyspace when its Raft group is restarted. Only the node that restarts the group must support this
-    /// version, because the restart uses commands that nodes of earlier versions can already apply.
-    /// </summary>
-    public static readonly ClusterFeature AbandoningKeyspaces = new(5, "abandoning a keyspace");
-    public static readonly ClusterFeature AtomicUpdates = new(5, "an atomic update or an integer condition");
     public static readonly ClusterFeature AvoidingUnreachableGroups = new(5, "avoiding groups that are down");
     public static readonly ClusterFeature RecoveryAfterReplacement = new(5, "a recovery after kvctl node replace");
     public static readonly ClusterFeature RefusalCodes = new(5, "storing refusals as numeric codes");
 
     public static readonly ClusterFeature EntryUpdates = new(6, "one limit for all updates of a log entry");
-    public static readonly ClusterFeature ForwardingInFrames = new(6, "forwarding calls in peer frames");
     public static readonly ClusterFeature Indexes = new(6, "an index");
-    public static readonly ClusterFeature Issuers = new(6, "trusting an issuer of tokens");
-    public static readonly ClusterFeature Revocations = new(6, "revoking a certificate");
-    public static readonly ClusterFeature SignOuts = new(10, "ending a console session on all nodes");
-    public static readonly ClusterFeature OmittedValues = new(6, "an update that omits its value");
     /// <summary>
     /// Large results of idempotency keys are reduced to digests, and a split gives each part only its own keys.
     /// </summary>
     public static readonly ClusterFeature SmallStoredResults = new(6, "reducing the results of idempotency keys");
-    public static readonly ClusterFeature SmallLogFrames = new(6, "compressing log files in small frames");
     public static readonly ClusterFeature ValueFlaws = new(6, "reporting why a value is not an integer or not JSON");
     public static readonly ClusterFeature WatchesAtBaseRevision = new(6, "watching a restored compaction revision");
     public static readonly ClusterFeature Standby = new(6, "a standby or read-only cluster");
-    public static readonly ClusterFeature SiteAccess = new(7, "an issuer of a standby's own site");
-    public static readonly ClusterFeature IssuerOptions =
-        new(7, "an issuer with several audiences, client ids or a discovery URL");
-    public static readonly ClusterFeature ReplacedPrimaries = new(7, "refusing reads on a replaced primary");
+
     /// <summary>A standby keeps etcd's revisions and lease ids, and raised revisions stay below 10^14.</summary>
     public static readonly ClusterFeature EtcdContinuity = new(7, "keeping the revisions and leases of etcd keyspaces");
-
-    public static readonly ClusterFeature JobIds = new(7, "a job id of the caller's choice");
-    public static readonly ClusterFeature OwnLocks = new(7, "a keyspace with its own locks");
-
     public static readonly ClusterFeature NodeCapacity = new(7, "limiting a node's groups by its memory");
     public static readonly ClusterFeature RemovingGroups = new(7, "removing the group of a dropped etcd keyspace");
     public static readonly ClusterFeature BoundedTombstones = new(7, "forgetting old ranges and dropped keyspaces");
-    public static readonly ClusterFeature ContinuedLogs = new(7, "continuing a backup's log in some keyspaces");
     public static readonly ClusterFeature EnforcedRebuilds = new(7, "enforcing a unique index during its rebuild");
     /// <summary>A standby maintains its indexes, and refuses reads of the keyspaces that it is loading.</summary>
     public static readonly ClusterFeature StandbyQueries = new(7, "an index query on a standby");
-    public static readonly ClusterFeature FieldOptions = new(7, "a folded or required field of an index");
     public static readonly ClusterFeature RecordFlaws = new(7, "reporting why an indexed record is not JSON");
-    public static readonly ClusterFeature ParallelCommits = new(7, "committing in two consensus rounds");
 
-    public static readonly ClusterFeature PackedSnapshots = new(8, "packing the records of a Raft snapshot");
-    public static readonly ClusterFeature LongPromises = new(8, "a leader lease of more than 500 ms");
     public static readonly ClusterFeature ClosingLeases = new(8, "closing a lease in every group before it ends");
-    public static readonly ClusterFeature EitherDay = new(8, "a cron job that matches either day field");
     public static readonly ClusterFeature EvictingLeaders = new(8, "evicting the leaders of a node");
-    public static readonly ClusterFeature TenantIndexes = new(8, "a per-tenant index");
-    public static readonly ClusterFeature LinearizableMaps = new(8, "a linearizable read of the cluster map");
     public static readonly ClusterFeature WholeRefusedKeys = new(8, "storing whole keys in the refusals of indexes");
 
     /// <summary>Checkpoints have page digests and a tail list, and a start repairs a record log or the WAL.</summary>
     public static readonly ClusterFeature DiskProtection = new(9, "storing page digests and salvaging the WAL");
     public static readonly ClusterFeature ExactPreviews = new(9, "validating an index query in a parallel commit");
-    public static readonly ClusterFeature DropsAwaitQueries = new(9, "keeping a query's locks during an index drop");
-    /// <summary>It changes no state, but nodes of earlier releases would answer the same query differently.</summary>
-    public static readonly ClusterFeature TenantViews = new(9, "a tenant's own query of a per-tenant index");
     public static readonly ClusterFeature DeletionCauses = new(9, "recording the cause of a deletion");
-    public static readonly ClusterFeature BackupVersions = new(9, "recording the version that a backup can save");
-    public static readonly ClusterFeature ConditionalVersions = new(9, "an explicit version in a transaction");
-    public static readonly ClusterFeature FetchedRecords = new(9, "repairing single records from other replicas");
-    public static readonly ClusterFeature LostKeys = new(9, "listing or deleting lost keys");
 
+    public static readonly ClusterFeature SignOuts = new(10, "ending a console session on all nodes");
     public static readonly ClusterFeature StaleOnlyStandbys = new(10, "refusing read-only transactions on a standby");
     /// <summary>It changes no state, but nodes of earlier releases would present the trial as a primary.</summary>
     public static readonly ClusterFeature TrialPromotions = new(10, "a trial promotion");
