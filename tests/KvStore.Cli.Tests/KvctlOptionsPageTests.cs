@@ -47,7 +47,8 @@ public sealed partial class KvctlOptionsPageTests
             page.Append(part[0] == ' ' ? $"\n```text\n{part}```\n" : $"\n{Markdown(part)}");
         page.Append(CultureInfo.InvariantCulture,
             $"\n```text\nUsage:   {Usage(command, name)}\nExample: {Examples.Of(command)}\n```\n");
-        AppendTable(page, command.Arguments.Select(Row).Concat(command.Options.Select(Row)));
+        var options = command.Options.Where(option => !option.Hidden);
+        AppendTable(page, command.Arguments.Select(Row).Concat(options.Select(Row)));
         foreach (var inner in command.Subcommands) AppendCommand(page, inner, name, heading + "#");
     }
 

@@ -69,7 +69,6 @@ internal static class IndexCommand
                 var status = await (parsed.GetValue(noWait)
                     ? client.Indexes.BeginCreateAsync(definition, token)
                     : client.Indexes.CreateAsync(definition, new BuildProgress(context.Console), token));
-                if (parsed.GetValue(noWait)) PrintWarning(context.Console, status);
 
                 var leftOut = parsed.GetValue(noWait) ? null
                     : await CountLeftOutAsync(client, status, KeysVerifiedAtCreationMax, context, token);
@@ -226,11 +225,6 @@ internal static class IndexCommand
         _ => EnumText.Unknown(kind),
     };
 
-    private static void PrintWarning(CliConsole console, KvIndexStatus status)
-    {
-        if (status.Warning is { } warning) console.Error.WriteLine($"kvctl: warning: {warning}");
-    }
-
     /// <summary>Prints a line whenever the build has advanced.</summary>
     private sealed class BuildProgress(CliConsole console) : IProgress<KvIndexStatus>
     {
@@ -238,7 +232,6 @@ internal static class IndexCommand
 
         public void Report(KvIndexStatus value)
         {
-            PrintWarning(console, value);
             if (value.RecordsIndexed == _shown || value.State != KvIndexState.Building) return;
             (_shown, console.ReportsProgress) = (value.RecordsIndexed, true);
             var total = value.RecordsEstimate > 0 ? $" of about {value.RecordsEstimate}" : "";

@@ -36,9 +36,6 @@ public sealed record KvHistoryHold(string Name, ulong Log, ulong Run)
     /// </summary>
     public bool ReplacesLostLog { get; init; }
 
-    /// <summary>
-    /// The newest cluster version whose features the backup can save. While the hold exists, the cluster refuses to
-    /// begin using a later feature that backups must save. The default is 0, which the cluster treats as version 8.
-    /// </summary>
+    /// <summary>The newest cluster version whose features the backup can save.</summary>
     public uint ReadableVersion { get; init; }
 }

@@ -10,12 +10,6 @@ public sealed record KvIndexStatus(KvIndexDefinition Definition, KvIndexState St
     long RecordsEstimate, KvIndexProblem? Failure)
 {
     /// <summary>
-    /// Names the continuous backups that may be too old to save the index, or is null. Only the call that has created
-    /// the index reports it.
-    /// </summary>
-    public string? Warning { get; init; }
-
-    /// <summary>
     /// The tenant if this is one tenant's view of a per-tenant index, and otherwise null. A view lacks the tenant
     /// field, and reports neither the progress nor the failure of the build.
     /// </summary>

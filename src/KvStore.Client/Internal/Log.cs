@@ -56,9 +56,6 @@ internal static partial class Log
     [LoggerMessage(61, LogLevel.Information, "Index {Name} is ready, but reading it has failed with {Error}")]
     public static partial void IndexNotRead(ILogger logger, string name, string error);
 
-    [LoggerMessage(62, LogLevel.Warning, "Index {Name} was created, but {Warning}")]
-    public static partial void IndexEndangersBackup(ILogger logger, string name, string warning);
-
     [LoggerMessage(10, LogLevel.Debug, "A watch in group {Group} fails over from node {From} to node {To}")]
     public static partial void WatchFailsOver(ILogger logger, ulong group, ulong from, ulong to);
 

@@ -15,8 +15,8 @@ public sealed class ClusterVersionTests(SingleNode node) : CrossRangeTest(node)
     private readonly RecordedCalls _calls = new() { ClusterVersion = VersionCheck.Oldest - 1 };
 
     [Fact]
-    public void The_client_serves_the_version_of_the_previous_release() =>
-        Assert.Equal(ClusterVersions.Newest - 1, VersionCheck.Oldest);
+    public void The_client_serves_the_same_versions_as_the_nodes() =>
+        Assert.Equal(ClusterVersions.Minimum, VersionCheck.Oldest);
 
     [Theory]
     [InlineData("put")]

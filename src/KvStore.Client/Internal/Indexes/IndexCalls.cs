@@ -31,10 +31,6 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
     {
         var status = await CreateAsync(index, new CreateIndexRequest { WaitMs = WaitMilliseconds }, cancellationToken)
             .ConfigureAwait(false);
-        // A failed build throws, and the caller must see the warning in that case too.
-        var warning = status.Warning;
-        if (warning is not null && status.State != KvIndexState.Building) progress?.Report(status);
-
         while (status.State == KvIndexState.Building)
         {
             progress?.Report(status);
@@ -44,7 +40,7 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
         if (status.State == KvIndexState.Ready && status.Definition.Equals(index))
         {
             await WarnIfEmptyAsync(index, cancellationToken).ConfigureAwait(false);
-            return status with { Warning = warning };
+            return status;
         }
 
         if (!Enum.IsDefined(status.State))
@@ -142,10 +138,7 @@ internal sealed class IndexCalls(KvKeyspace keyspace) : IKvIndexes
         var status = await ChangeAsync("create", (node, call) => node.CreateAsync(request, call), cancellationToken)
             .ConfigureAwait(false);
         RefreshRoutesIfUnknown(status);
-        if (status.Warning.Length == 0) return StatusOf(status);
-
-        Log.IndexEndangersBackup(keyspace.Client.Dispatcher.Log, index.Name, status.Warning);
-        return StatusOf(status) with { Warning = status.Warning };
+        return StatusOf(status);
     }
 
     private async Task WarnIfEmptyAsync(KvIndexDefinition index, CancellationToken cancellationToken)
