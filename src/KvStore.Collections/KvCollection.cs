@@ -116,7 +116,10 @@ public sealed class KvCollection<T> where T : class
         ArgumentNullException.ThrowIfNull(edit);
         await CheckWriteAsync(cancellationToken).ConfigureAwait(false);
         NotNull(transaction).ReportDuplicatesAs(ServerIndexes<T>.ViolationOf);
-        return await _writer.EditAsync(transaction, primaryKey, edit, cancellationToken).ConfigureAwait(false);
+
+        var edited = await _writer.EditAsync(transaction, primaryKey, edit, cancellationToken).ConfigureAwait(false);
+        _clientSide.NoteAcceptedWrite();
+        return edited;
     }
 
     /// <summary>Deletes the record with a primary key, and returns whether it existed.</summary>
@@ -277,13 +280,16 @@ public sealed class KvCollection<T> where T : class
         await ReportDuplicateAsync(_writer.StoreAsync(transaction, record, existing, cancellationToken))
             .ConfigureAwait(false);
         transaction?.ReportDuplicatesAs(ServerIndexes<T>.ViolationOf);
+        _clientSide.NoteAcceptedWrite();
     }
 
     private async Task<bool> RemoveAsync(IKvTransactionContext? transaction, KvKeyPart[] primaryKey,
         CancellationToken cancellationToken)
     {
         await CheckWriteAsync(cancellationToken).ConfigureAwait(false);
-        return await _writer.DeleteAsync(transaction, primaryKey, cancellationToken).ConfigureAwait(false);
+        var existed = await _writer.DeleteAsync(transaction, primaryKey, cancellationToken).ConfigureAwait(false);
+        _clientSide.NoteAcceptedWrite();
+        return existed;
     }
 
     private async Task<KvPage<T>> ReadPageAsync(IKvReader? reader, KvIndex<T> index, KvCollectionQuery query,

@@ -49,15 +49,15 @@ public sealed class ClientSideIndexTests(OneNode node)
     }
 
     [Theory]
-    [InlineData("GetAsync CompareAndSwapAsync")]
+    [InlineData("GetAsync")]
     [InlineData("CompareAndSwapAsync")]
-    public async Task AWriterNeedsNoPermissionForTheCatalog(string deniedMethods)
+    public async Task AWriterNeedsNoPermissionForTheCatalog(string deniedMethod)
     {
         await _client.PutAsync(CatalogKey, Empty);
         var denials = 0;
         var members = Collection(ClientWrapper.Of(_client, (method, key) =>
         {
-            if (key != CatalogKey || !deniedMethods.Split(' ').Contains(method)) return null;
+            if (key != CatalogKey || method != deniedMethod) return null;
             denials++;
             throw new KvPermissionDeniedException("denied");
         }));
@@ -65,8 +65,22 @@ public sealed class ClientSideIndexTests(OneNode node)
         await members.PutAsync(new(1, null));
         Assert.True(await members.DeleteAsync([1]));
 
-        Assert.Equal(deniedMethods.Split(' ').Length, denials);
+        Assert.Equal(1, denials);
         await Assert.ThrowsAsync<KvPermissionDeniedException>(() => members.SealAsync());
+    }
+
+    [Fact]
+    public async Task AWriterThatGetsItsRoleLateStillChecksTheCatalog()
+    {
+        await CreateAsync(_client);
+        var hasRole = false;
+        var members = Collection(ClientWrapper.Of(_client,
+            (_, key) => hasRole || key is null ? null : throw new KvPermissionDeniedException("denied")));
+        await Assert.ThrowsAsync<KvPermissionDeniedException>(() => members.PutAsync(new(1, "ann")));
+
+        hasRole = true;
+
+        await RefusedAsync("is a client-side index", members.PutAsync(new(1, "ann")));
     }
 
     [Fact]

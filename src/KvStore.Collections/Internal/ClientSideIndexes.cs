@@ -16,32 +16,42 @@ internal sealed class ClientSideIndexes<T>(IKvOperations keys, Schema<T> schema)
     private const int DeletionsPerStep = 1000;
 
     private volatile bool _isChecked;
+    private volatile bool _isCatalogDenied;
 
     /// <summary>Refuses the first write if an index is in use, and otherwise seals the catalog.</summary>
     public async ValueTask CheckAsync(CancellationToken cancellationToken)
     {
         if (_isChecked || schema.TenantPrefix is not null) return;
 
-        var stored = await FindCatalogAsync(cancellationToken).ConfigureAwait(false);
-        var storesOnlyRecords = stored is null && schema.Indexes.Count > 0;
         try
         {
+            var stored = await keys.GetAsync(schema.CatalogKey, null, cancellationToken).ConfigureAwait(false);
+            var storesOnlyRecords = stored is null && schema.Indexes.Count > 0;
             if (!storesOnlyRecords) await SealAsync(stored, cancellationToken).ConfigureAwait(false);
             _isChecked = true;
         }
         catch (KvException e) when (e is KvPermissionDeniedException or KvQuotaExceededException)
         {
-            // No index was found, so the write may proceed: its user needs permissions only for the records, and a full
-            // keyspace must accept deletions. The next write repeats a seal that has only exceeded the quota.
-            _isChecked = e is KvPermissionDeniedException;
+            // The write proceeds, because its user needs permissions only for the records, and a full keyspace must
+            // accept deletions. The next write repeats the check.
+            _isCatalogDenied = e is KvPermissionDeniedException;
         }
+    }
+
+    /// <summary>
+    /// Ends the checks for a user who may access the records but not the catalog. A denial alone does not show that,
+    /// because the user may still be waiting for a role.
+    /// </summary>
+    public void NoteAcceptedWrite()
+    {
+        if (_isCatalogDenied) _isChecked = true;
     }
 
     public async Task SealAsync(CancellationToken cancellationToken)
     {
         if (schema.TenantPrefix is not null) return;
 
-        var stored = await FindCatalogAsync(cancellationToken).ConfigureAwait(false);
+        var stored = await keys.GetAsync(schema.CatalogKey, null, cancellationToken).ConfigureAwait(false);
         await SealAsync(stored, cancellationToken).ConfigureAwait(false);
     }
 
@@ -49,8 +59,16 @@ internal sealed class ClientSideIndexes<T>(IKvOperations keys, Schema<T> schema)
     {
         if (schema.TenantPrefix is not null) return [];
 
-        var stored = await FindCatalogAsync(cancellationToken).ConfigureAwait(false);
-        return Catalog.Parse(schema.CatalogKey, stored).Indexes;
+        try
+        {
+            var stored = await keys.GetAsync(schema.CatalogKey, null, cancellationToken).ConfigureAwait(false);
+            return Catalog.Parse(schema.CatalogKey, stored).Indexes;
+        }
+        catch (KvPermissionDeniedException)
+        {
+            // The cluster's indexes need no permission for the catalog, and this user could not drop any others.
+            return [];
+        }
     }
 
     /// <summary>Returns the stored indexes that have the names of declared ones.</summary>
@@ -83,20 +101,6 @@ internal sealed class ClientSideIndexes<T>(IKvOperations keys, Schema<T> schema)
         {
             isDone = await keys.RunAsync(transaction => DeleteEntriesAsync(transaction, index, cancellationToken),
                 cancellationToken).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>Returns null if the catalog does not exist, or if the user may not read it.</summary>
-    private async Task<KvEntry?> FindCatalogAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await keys.GetAsync(schema.CatalogKey, null, cancellationToken).ConfigureAwait(false);
-        }
-        catch (KvPermissionDeniedException)
-        {
-            // A user without this permission has never been able to maintain client-side indexes.
-            return null;
         }
     }
 
