@@ -22,7 +22,7 @@ public sealed class OneShotTests(SingleNode node) : CrossRangeTest(node)
             ([Count(KvRange.From("a/"))], true),
             ([Count(KvRange.All)], true),
             ([Put("a", ""), Put("ab", "")], true),
-            ([Put("a", ""), Nested([], [Get("a")], [])], false),
+            ([Put("a", ""), Nested([], [Count(KvRange.Single("a"))], [])], false),
             ([Put("a/1", ""), Nested([], [], [Delete("u/1")])], true),
             ([Put("a/1", ""), Nested([KvCompare.Exists("u/1")], [], [])], true),
             ([Update("a/last", KvUpdate.NumberedPut("a/log/", ""))], false),

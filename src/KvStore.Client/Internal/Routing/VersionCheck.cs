@@ -21,7 +21,9 @@ internal sealed class VersionCheck
     /// <summary>The refusal if all maps so far were too old, otherwise null.</summary>
     public Failure? Refusal => _hasPassed ? null : _refusal;
 
-    /// <summary>Whether an operator needs a call to show, repair or upgrade an old cluster.</summary>
+    /// <summary>
+    /// Whether an operator needs a call to show, repair or upgrade an old cluster. The node may still refuse it.
+    /// </summary>
     /// <param name="operation">The call's name in telemetry.</param>
     public static bool Exempts(string operation) => operation.StartsWith("cluster.", StringComparison.Ordinal)
         || operation is "range.list" or "keyspace.list" or "index.describe";

@@ -55,13 +55,19 @@ internal static class PrefixCrossing
     /// <param name="end">The exclusive end of the interval, or null for a key.</param>
     private static bool Contains(ReadOnlySpan<byte> unit, ByteString key, ByteString? end)
     {
-        if (unit[^1] != Separator) return end is null && key.Span.SequenceEqual(unit);
+        if (unit[^1] != Separator)
+            return key.Span.SequenceEqual(unit) && (end is null || IsFollowedBy(unit, 0, end.Span));
+
         if (!key.Span.StartsWith(unit)) return false;
         if (end is null || end.Span.StartsWith(unit)) return true;
 
         // The end may also be the first key after the unit.
-        return end.Span is [.. var stem, Separator + 1] && stem.SequenceEqual(unit[..^1]);
+        return IsFollowedBy(unit[..^1], Separator + 1, end.Span);
     }
+
+    /// <summary>Whether a key consists of a stem and one more byte.</summary>
+    private static bool IsFollowedBy(ReadOnlySpan<byte> stem, byte last, ReadOnlySpan<byte> key) =>
+        key.Length == stem.Length + 1 && key[^1] == last && key.StartsWith(stem);
 
     private static bool ContainsPrefix(ReadOnlySpan<byte> unit, ReadOnlySpan<byte> prefix) =>
         unit[^1] == Separator && prefix.StartsWith(unit);
