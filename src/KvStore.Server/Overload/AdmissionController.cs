@@ -80,6 +80,13 @@ internal sealed class AdmissionController : IDisposable
         }
     }
 
+    /// <summary>Admits a request whose client's turn has just come, unless far more than the limit runs.</summary>
+    public Permit? TryContinueTurn(CallCost cost)
+    {
+        var now = _time.Now;
+        lock (_lock) return _limit.HasReserve ? Grant(cost, now) : null;
+    }
+
     /// <summary>Admits a request that others wait for, even if there is no room.</summary>
     public Permit EnterUrgently(CallCost cost)
     {

@@ -39,6 +39,9 @@ internal sealed class ConcurrencyLimit(Func<TimeSpan> idleDelay)
 
     public bool HasRoom => Running < _limit;
 
+    /// <summary>Whether a request that continues its client's turn may still run.</summary>
+    public bool HasReserve => Running < 2 * _limit;
+
     public TimeSpan Target { get; private set; } = QueueingTarget;
 
     /// <summary>The moving average of the durations of successful calls.</summary>

@@ -14,20 +14,35 @@ namespace KvStore.Server.Session;
 /// whole. While it waits, the session reads no further, so batches keep their order and flow control slows the client
 /// down. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// A turn also admits the batches that have arrived during the wait. Otherwise each small batch would wait for its own
+/// turn, and a modest client that sends more often than room appears would fall ever further behind.
+/// </remarks>
 internal sealed class BatchAdmission(AdmissionController controller, RequestContext session, ITimeSource time)
 {
     /// <summary>The operations of a batch share so much work that this many cost as much as one unary call.</summary>
     private const int OperationsPerCall = 16, TransactionsPerCall = 4;
 
+    /// <summary>A turn admits about as much as a batch of the HTTP API.</summary>
+    private const int UnitsPerTurn = 64;
+
     private const uint OperationTag = Batch.OperationsFieldNumber << 3 | WireReader.LengthDelimited;
     private const uint TransactionTag = Operation.TransactionFieldNumber << 3 | WireReader.LengthDelimited;
 
     private MonotonicTime _arrival;
+    private int _unitsLeftInTurn;
 
     /// <summary>The decision on the next batch, if that batch has had to wait.</summary>
     private Task<AdmissionDecision>? _pending;
 
     public bool IsWaiting => _pending is { IsCompleted: false };
+
+    /// <summary>Returns the read of the next request, and ends the turn unless that request has arrived.</summary>
+    public Task<bool> EndTurnIfIdle(Task<bool> nextRequest)
+    {
+        if (!nextRequest.IsCompleted) _unitsLeftInTurn = 0;
+        return nextRequest;
+    }
 
     public void BeginRequest() => _arrival = time.Now;
 
@@ -41,19 +56,30 @@ internal sealed class BatchAdmission(AdmissionController controller, RequestCont
         {
             var perCall = header.HasTransactions ? TransactionsPerCall : OperationsPerCall;
             var cost = CallCost.Of(1 + (header.Count / perCall), batch.Length);
-            if (controller.TryEnter(cost) is { } permit) return new(permit, Refusal: null);
+            if ((controller.TryEnter(cost) ?? TryContinueTurn(cost)) is { } permit) return new(permit, Refusal: null);
             if (header.HasTransactions && HasCommitUnderWay(batch))
                 return new(controller.EnterUrgently(cost), Refusal: null);
+
+            _unitsLeftInTurn = UnitsPerTurn - cost.Units;
             _pending = controller.WaitAsync(WaitingCall.Of(session, cost, time.Now, DeadlineOf(header)));
         }
         if (!_pending.IsCompleted) return null;
 
         var decision = _pending.Result;
         _pending = null;
+        if (decision.Permit is null) _unitsLeftInTurn = 0;
         return decision;
     }
 
     public Task WaitAsync() => _pending ?? Task.CompletedTask;
+
+    private Permit? TryContinueTurn(CallCost cost)
+    {
+        if (cost.Units > _unitsLeftInTurn) return null;
+
+        _unitsLeftInTurn -= cost.Units;
+        return controller.TryContinueTurn(cost);
+    }
 
     /// <summary>Whether the batch commits a transaction whose reservation or turn blocks other transactions.</summary>
     private static bool HasCommitUnderWay(ReadOnlySpan<byte> batch)

@@ -62,7 +62,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
             (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));
         var admission = new BatchAdmission(controller, context, time);
         var throttle = output.IsBulk ? new BulkThrottle(node.Admission, time, Ambient.Delay) : null;
-        while (await requests.MoveNext(context.CancellationToken).ConfigureAwait(false))
+        while (await admission.EndTurnIfIdle(requests.MoveNext(context.CancellationToken)).ConfigureAwait(false))
         {
             try
             {

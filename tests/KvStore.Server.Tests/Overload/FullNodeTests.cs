@@ -59,6 +59,23 @@ public sealed class FullNodeTests : IDisposable
         Assert.NotNull(session.TryDecide(batch, BatchHeader.Read(batch))?.Permit);
     }
 
+    [Theory]
+    [InlineData(true, 64), InlineData(false, 1)]
+    public void A_turn_admits_the_small_batches_that_have_arrived_meanwhile(bool haveArrived, int batchesPerTurn)
+    {
+        var batch = new Batch { Operations = { new Operation { Id = 1, Put = new() } } }.ToByteArray();
+        var nextRequest = haveArrived ? Task.FromResult(true) : new TaskCompletionSource<bool>().Task;
+        var session = OpenSession();
+        Assert.Null(session.TryDecide(batch, BatchHeader.Read(batch)));
+
+        _running[0].Release(WorkOutcome.Unmeasured);
+
+        var admitted = 0;
+        for (; session.TryDecide(batch, BatchHeader.Read(batch)) is { Permit: not null }; admitted++)
+            _ = session.EndTurnIfIdle(nextRequest);
+        Assert.Equal(batchesPerTurn, admitted);
+    }
+
     private BatchAdmission OpenSession() => new(_node.Controller, FakeRequest.ContextOf(FakeRequest.Route), _node);
 
     private bool RunsAtOnce(TransactionRequest transaction, IncomingRequest request)
