@@ -31,9 +31,6 @@ internal sealed class AdmissionController : IDisposable
 
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The hints are spread up to twice this time, so that refused clients do not return together.</summary>
-    private static readonly TimeSpan RetryAfterMin = TimeSpan.FromMilliseconds(500);
-
     private static readonly NodeError Overloaded =
         new(NodeErrorCode.ResourceExhausted, "the node is overloaded; nothing was done, so try again later");
 
@@ -47,6 +44,7 @@ internal sealed class AdmissionController : IDisposable
     private readonly ConcurrencyLimit _limit;
     private readonly FairQueue _queue = new();
     private readonly OverloadHistory _history = new();
+    private readonly RetryHints _hints = new();
     private long _refusals;
     private bool _isSweepScheduled;
 
@@ -142,7 +140,7 @@ internal sealed class AdmissionController : IDisposable
 
     private bool IsLaneFull(WaitingCall call, MonotonicTime now) =>
         _limit.IsSaturated && _queue.Calls >= PatienceOf(call).Backlog
-        && _queue.DelayAhead(call, _limit.MeanDuration / _limit.Value, now) > TargetsUntilFull * _limit.Target;
+        && _queue.DelayAhead(call, _limit.TimePerUnit, now) > TargetsUntilFull * _limit.Target;
 
     private bool IsOverdue(WaitingCall call, MonotonicTime now) =>
         _limit.IsSaturated && _queue.Calls >= BacklogMin
@@ -190,7 +188,7 @@ internal sealed class AdmissionController : IDisposable
         _history.AddRefusal(now);
         _queue.RememberRefusal(call);
 
-        var retryAfter = RetryAfterMin * (1 + Ambient.Random.NextDouble());
+        var retryAfter = _hints.Next(_limit.TimePerUnit * call.Cost.Units, now);
         call.SetResult(new(Permit: null, Overloaded with { RetryAfter = retryAfter }));
     }
 

@@ -47,6 +47,9 @@ internal sealed class ConcurrencyLimit(Func<TimeSpan> idleDelay)
     /// <summary>The moving average of the durations of successful calls.</summary>
     public TimeSpan MeanDuration { get; private set; }
 
+    /// <summary>The inverse of the throughput at the limit.</summary>
+    public TimeSpan TimePerUnit => MeanDuration / Value;
+
     /// <summary>Whether calls are so slow that a higher limit would not serve many more of them.</summary>
     public bool IsSaturated => MeanDuration * 2 >= Target;
 

@@ -119,6 +119,24 @@ public sealed class AdmissionControllerTests
             node.Send(client, connection, ended: () => SendAgainAndAgain(client, connection));
     }
 
+    [Theory]
+    [InlineData(100), InlineData(600)]
+    public void Clients_that_obey_the_hints_are_not_refused_much_more_often_than_served(int callers)
+    {
+        using var node = new ModelNode(capacity: 10_000);
+        var client = new ModelClient("greedy", 64);
+        for (var connection = 0; connection < callers; connection++) SendAgainAndAgain(connection);
+
+        node.RunUntil(Seconds(30));
+
+        var served = client.Results.Count(result => result.Error is null);
+        Assert.InRange(served * 64 / 30.0, 9000, 10_000);
+        Assert.InRange(client.Results.Count - served, 1, 1.5 * served);
+
+        void SendAgainAndAgain(int connection) => node.Send(client, connection, ended: () =>
+            node.After(client.Results[^1].Error?.RetryAfter ?? TimeSpan.Zero, () => SendAgainAndAgain(connection)));
+    }
+
     [Fact]
     public void A_metric_names_the_only_source_of_an_overload()
     {

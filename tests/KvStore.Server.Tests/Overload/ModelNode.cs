@@ -38,6 +38,8 @@ internal sealed class ModelNode : TaskScheduler, ITimeSource, IDisposable
         Repeat(gap, until, action);
     });
 
+    public void After(TimeSpan delay, Action action) => At(Now + delay, action);
+
     /// <summary>Keeps the server from working, as an election or a hanging disk does.</summary>
     public void Stall(TimeSpan time) => _busyUntil = Now + time;
 
