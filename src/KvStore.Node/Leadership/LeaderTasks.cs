@@ -68,7 +68,11 @@ internal sealed class LeaderTasks : ILeaderTasks
 
     public void Run(MonotonicTime now)
     {
-        if (_services.Map().AwaitsRaise()) return;
+        if (_services.Map().AwaitsRaise())
+        {
+            _members.ResignBeforeRaise(_raft, now);
+            return;
+        }
 
         // Skip the tasks on a follower to save CPU time, because a follower runs this method twice per log entry.
         // Followers in the meta group still run them, because they record past range moves for the balancer.

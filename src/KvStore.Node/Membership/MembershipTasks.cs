@@ -69,8 +69,17 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
     }
 
     /// <summary>
-    /// Transfers leadership, so that another replica serves the reads and copies that would fail at this replica's
-    /// corrupt record. It keeps the leadership if all responsive voters decline it, as they do if they are corrupt too.
+    /// Hands a data group to a node that can serve it, if the <see cref="MinimumVersionRaise"/> is slow to arrive here.
+    /// </summary>
+    public void ResignBeforeRaise(RaftNode raft, MonotonicTime now)
+    {
+        var leadsData = raft.Role == RaftRole.Leader && replica.Group != GroupId.Meta;
+        if (leadsData && followers.LeadsFor(now) > services.Options.ElectionTimeoutMax) TryResign(raft, now);
+    }
+
+    /// <summary>
+    /// Transfers leadership, so that another replica serves what this one cannot, such as a corrupt record. It keeps
+    /// the leadership if all responsive voters decline it, as they do if they have the same problem.
     /// </summary>
     private bool TryResign(RaftNode raft, MonotonicTime now)
     {

@@ -4,10 +4,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Keys;
 
-/// <summary>
-/// Finds the key that routes a transaction, which is its first key. Without across_ranges, validation later rejects the
-/// transaction unless all other keys are colocated with that key.
-/// </summary>
+/// <summary>Finds the key that routes a transaction, which is its first key.</summary>
 internal static class TransactionKey
 {
     /// <summary>Bounds the recursion. The actual nesting limit is lower and is checked later.</summary>

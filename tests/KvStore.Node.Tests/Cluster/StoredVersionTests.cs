@@ -1,3 +1,4 @@
+using KvStore.Node.Peer;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 
@@ -70,7 +71,7 @@ public sealed class StoredVersionTests : IDisposable
     {
         var range = _cluster.RangeOf("key");
         _cluster.StopAt(ClusterVersions.Minimum - 1);
-        _cluster.Network.Filter = (_, _, frame) => frame.Messages.All(each => each.GroupId != GroupId.Meta.Value);
+        _cluster.Network.Filter = (_, _, frame) => DropMetaMessages(frame);
         Start(_cluster.Nodes);
         var leader = _cluster.WaitForLeaderOf(range.Group);
         _cluster.RunFor(TimeSpan.FromSeconds(1));
@@ -88,6 +89,22 @@ public sealed class StoredVersionTests : IDisposable
 
         _cluster.Network.Filter = null;
         AssertServed();
+    }
+
+    [Fact]
+    public void A_leader_that_misses_the_raise_hands_its_group_to_a_node_that_can_serve_it()
+    {
+        var group = _cluster.RangeOf("key").Group;
+        _cluster.StopAt(ClusterVersions.Minimum - 1);
+        _cluster.Network.Filter = (_, _, frame) => DropMetaMessages(frame);
+        Start(_cluster.Nodes);
+        var behind = _cluster.WaitForLeaderOf(group);
+
+        _cluster.Network.Filter = (from, to, frame) =>
+            (from != behind.Id && to != behind.Id) || DropMetaMessages(frame);
+        _cluster.RunUntil(() => _cluster.LeaderOf(group) is { } leader && IsRaised(leader), Limit);
+
+        Assert.False(IsRaised(behind));
     }
 
     [Fact]
@@ -124,6 +141,14 @@ public sealed class StoredVersionTests : IDisposable
     private static void Start(IEnumerable<VirtualNode> nodes)
     {
         foreach (var node in nodes) node.Start();
+    }
+
+    /// <summary>Removes the meta group's messages, which share their frames with those of other groups.</summary>
+    private static bool DropMetaMessages(PeerFrame frame)
+    {
+        foreach (var message in frame.Messages.Where(each => each.GroupId == GroupId.Meta.Value).ToList())
+            frame.Messages.Remove(message);
+        return true;
     }
 
     private static bool IsRaised(VirtualNode node) => node.Node.Map?.ClusterVersion == ClusterVersions.Minimum;
