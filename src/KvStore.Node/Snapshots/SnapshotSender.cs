@@ -98,7 +98,6 @@ internal sealed class SnapshotSender
         // A stopped replica ignores a leader's stream, which would block this one for minutes.
         if (_streams.TryGetValue(request.Key, out var other) && other.Stream.Term != Term.None)
             End(request.Key, SnapshotOutcome.Failed, "the follower has stopped");
-        Observe(request.To, takesPieces: true);
         Enqueue(request);
     });
 

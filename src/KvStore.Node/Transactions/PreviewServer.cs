@@ -8,6 +8,7 @@ using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Transactions;
 
