@@ -135,7 +135,7 @@ public sealed class KvLeases : IKvLeases
     public IKvEtcdLeases InKeyspace(string keyspace)
     {
         ArgumentException.ThrowIfNullOrEmpty(keyspace);
-        return new EtcdLeases(_client, _calls, keyspace);
+        return new EtcdLeases(_calls, keyspace);
     }
 
     internal Task RevokeIfThereAsync(KvLeaseId lease, CancellationToken cancellationToken = default) =>

@@ -6,7 +6,7 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Internal.Leases;
 
 /// <inheritdoc/>
-internal sealed class EtcdLeases(KvClient client, LeaseCalls calls, string keyspace) : IKvEtcdLeases
+internal sealed class EtcdLeases(LeaseCalls calls, string keyspace) : IKvEtcdLeases
 {
     public async Task<KvLeaseId> GrantUnattendedAsync(TimeSpan timeToLive,
         CancellationToken cancellationToken = default)
