@@ -1,4 +1,5 @@
 using System.Reflection;
+using KvStore.Client;
 using KvStore.Client.Locks;
 
 namespace KvStore.Fixtures;
@@ -7,6 +8,7 @@ namespace KvStore.Fixtures;
 public class Decorator : DispatchProxy
 {
     private object? _inner;
+    private IKvLocks? _locks;
 
     public static T Of<T>(T inner) where T : class
     {
@@ -15,10 +17,18 @@ public class Decorator : DispatchProxy
         return proxy;
     }
 
+    /// <summary>Returns a client that forwards every call, except for those to its locks.</summary>
+    public static IKvClient WithLocks(IKvClient inner, IKvLocks locks)
+    {
+        var proxy = Of(inner);
+        ((Decorator)proxy)._locks = locks;
+        return proxy;
+    }
+
     protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
         targetMethod!.Invoke(_inner, args) switch
         {
-            IKvLocks locks => Of(locks),
+            IKvLocks locks => _locks ?? Of(locks),
             var result => result,
         };
 }

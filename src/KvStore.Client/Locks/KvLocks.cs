@@ -20,6 +20,8 @@ public sealed class KvLocks : IKvLocks
         _calls = new LockCalls(client);
     }
 
+    internal KvClient Client => _client;
+
     /// <summary>
     /// Waits until the caller holds the lock. Waiters are served in order of arrival. By default, the lock's lease is
     /// renewed until the lock is released.

@@ -55,7 +55,7 @@ public sealed class KvSemaphore
         Name = RecipeNames.Part(name, "semaphore name");
         Permits = permits;
         _hints = new SemaphoreSlotHints(permits);
-        _waiters = new WaiterCount(client, GateName);
+        _waiters = new WaiterCount(GateName);
     }
 
     /// <summary>The semaphore's name.</summary>
@@ -108,7 +108,7 @@ public sealed class KvSemaphore
         return (await Task.WhenAll(slots).ConfigureAwait(false)).Count(isFree => !isFree);
     }
 
-    private KvClient Connection => ClientConnection.Of(_client);
+    private KvClient Connection => field ??= ClientConnection.OfLocks(_client);
 
     private string GateName => $"semaphore/{Name}/gate";
 
@@ -126,7 +126,7 @@ public sealed class KvSemaphore
     /// </summary>
     private async Task<bool> HasSparePermitAsync(CancellationToken cancellationToken)
     {
-        var waiters = await _waiters.ReadAsync(cancellationToken).ConfigureAwait(false);
+        var waiters = await _waiters.ReadAsync(Connection, cancellationToken).ConfigureAwait(false);
         return waiters == 0 || (waiters < Permits
             && Permits - await CountHeldAsync(cancellationToken).ConfigureAwait(false) > waiters);
     }

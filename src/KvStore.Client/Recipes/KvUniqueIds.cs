@@ -166,7 +166,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
     {
         await ReleaseLockAsync().ConfigureAwait(false);
 
-        var connection = ClientConnection.Of(_client);
+        var connection = ClientConnection.OfLocks(_client);
         var (others, first) = (_workers - 1, Ambient.Random.Next(_workers));
         for (var i = 0; i < _workers; i++)
         {

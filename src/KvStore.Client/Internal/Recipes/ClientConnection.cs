@@ -1,3 +1,5 @@
+using KvStore.Client.Locks;
+
 namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>
@@ -6,32 +8,39 @@ namespace KvStore.Client.Internal.Recipes;
 /// </summary>
 internal static class ClientConnection
 {
-    /// <exception cref="NotSupportedException">The client is a fake.</exception>
-    public static KvClient Of(IKvClient client) => Find(client) ?? throw new NotSupportedException(
-        $"This recipe needs the locks of a cluster, but {client.GetType().Name} does not forward "
-        + $"{nameof(client.Transaction)}() to a {nameof(KvClient)}. Forward that method, or test with the package "
-        + "KvStore.Testing instead of a fake.");
-
-    /// <returns>The client that has the keyspace and the prefix of the given one, or null for a fake.</returns>
-    public static KvClient? Find(IKvClient client)
+    /// <summary>Returns the client that has the keys and the locks of the given one.</summary>
+    /// <exception cref="NotSupportedException">The client is a fake, or has no such client.</exception>
+    public static KvClient Of(IKvClient client)
     {
         if (client is KvClient own) return own;
-        if (FindKeyspace(client) is not { } keyspace) return null;
 
-        var isDefault = keyspace.Name == keyspace.Client.Options.DefaultKeyspace;
-        return isDefault ? keyspace.Client : keyspace.Client.WithKeyspace(keyspace.Name);
+        var keys = KeyspaceOf(client);
+        var locks = (client.Locks as KvLocks)?.Client ?? keys.Client;
+        var isSameView = locks.Dispatcher == keys.Client.Dispatcher && locks.Prefix == keys.Client.Prefix
+            && locks.Options.DefaultKeyspace == keys.Name;
+        return isSameView ? locks : throw new NotSupportedException(
+            $"{client.GetType().Name} has its keys and its locks in different clients, prefixes or keyspaces, but this "
+            + "recipe needs both in one. Forward Transaction() and Locks to the same client or view.");
     }
 
-    private static KvKeyspace? FindKeyspace(IKvClient client)
+    /// <summary>Returns the client that has the locks of the given one, whose keys may be elsewhere.</summary>
+    /// <inheritdoc cref="Of" path="/exception"/>
+    public static KvClient OfLocks(IKvClient client) => (client.Locks as KvLocks)?.Client ?? Of(client);
+
+    private static KvKeyspace KeyspaceOf(IKvClient client)
     {
         try
         {
             // A mock returns null from a method that its test has not set up.
-            return client.Transaction()?.Keyspace;
+            return client.Transaction()?.Keyspace ?? throw Unconnected(client);
         }
-        catch (Exception e) when (e is NotSupportedException or NotImplementedException)
+        catch (NotImplementedException e)
         {
-            return null;
+            throw Unconnected(client, e);
         }
     }
+
+    private static NotSupportedException Unconnected(IKvClient client, Exception? inner = null) => new(
+        $"This recipe needs the locks of a cluster, but {client.GetType().Name} does not forward Transaction() to a "
+        + "KvClient. Forward that method, or test with the package KvStore.Testing instead of a fake.", inner);
 }

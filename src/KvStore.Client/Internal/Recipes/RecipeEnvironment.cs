@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>
-/// The clock, the logger and the retry delays of a recipe. They are those of the client's
-/// <see cref="ClientConnection"/>, or the defaults if the client is a fake.
+/// The clock, the logger and the retry delays of a recipe. They are those of the client if it is a
+/// <see cref="KvClient"/>, and otherwise the defaults, so that recipes without locks also run on a fake.
 /// </summary>
 internal sealed class RecipeEnvironment(IKvClient client)
 {
@@ -15,17 +15,17 @@ internal sealed class RecipeEnvironment(IKvClient client)
     private static readonly Backoff RefusalBackoff =
         new(Defaults.BackoffMin, TimeSpan.FromSeconds(5), Ambient.Time);
 
-    private KvClient? Connection => ClientConnection.Find(client);
+    private readonly KvClient? _client = client as KvClient;
 
-    public TimeProvider Time => Connection?.Options.TimeProvider ?? Ambient.Time;
+    public TimeProvider Time => _client?.Options.TimeProvider ?? Ambient.Time;
 
-    public ILogger Log => Connection?.Dispatcher.Log ?? (ILogger)NullLogger.Instance;
+    public ILogger Log => _client?.Dispatcher.Log ?? (ILogger)NullLogger.Instance;
 
     /// <summary>Whether the client is known to be disposed.</summary>
-    public bool IsClosed => Connection?.IsDisposed ?? false;
+    public bool IsClosed => _client?.IsDisposed ?? false;
 
     /// <summary>The delay before a retry, with jitter. Attempts count from 0.</summary>
-    public TimeSpan Pause(int attempt) => Connection?.Dispatcher.Pause(attempt) ?? DefaultBackoff.After(attempt);
+    public TimeSpan Pause(int attempt) => _client?.Dispatcher.Pause(attempt) ?? DefaultBackoff.After(attempt);
 
     /// <summary>
     /// The delay before a background task retries. A non-transient error, such as an exceeded quota or a missing
@@ -35,7 +35,7 @@ internal sealed class RecipeEnvironment(IKvClient client)
         error is KvException { IsTransient: true } ? Pause(attempt) : RefusalBackoff.After(attempt);
 
     public void ReportUnschedulableJob(string key, string reason) => Internal.Log.JobNotSchedulable(
-        Connection?.Options.SchedulerLog ?? Log, Connection?.Options.DefaultKeyspace, key, reason);
+        _client?.Options.SchedulerLog ?? Log, _client?.Options.DefaultKeyspace, key, reason);
 
     /// <summary>Revokes a lease, or leaves it to expire if the cluster is unreachable.</summary>
     public Task GiveUpLeaseAsync(KvLease lease, string name) =>

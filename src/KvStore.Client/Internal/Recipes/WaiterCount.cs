@@ -6,7 +6,7 @@ namespace KvStore.Client.Internal.Recipes;
 /// Counts the callers that are waiting for a semaphore. They queue on one lock, called the gate, so the count is read
 /// from that lock. Concurrent callers of this class share one request to the cluster. Thread-safe.
 /// </summary>
-internal sealed class WaiterCount(IKvClient client, string gateName)
+internal sealed class WaiterCount(string gateName)
 {
     /// <summary>
     /// A new caller reuses the result of a running request only if that request is at most this old. An older request
@@ -21,11 +21,10 @@ internal sealed class WaiterCount(IKvClient client, string gateName)
     /// <summary>
     /// Returns the number of callers that hold or wait for the gate lock, on which the semaphore's waiters queue.
     /// </summary>
-    public async Task<long> ReadAsync(CancellationToken cancellationToken)
+    public async Task<long> ReadAsync(KvClient client, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var connection = ClientConnection.Of(client);
-        var time = connection.Options.TimeProvider;
+        var time = client.Options.TimeProvider;
 
         Task<KvLockDescription> call;
         lock (_lock)
@@ -33,7 +32,7 @@ internal sealed class WaiterCount(IKvClient client, string gateName)
             if (_call is not { IsCompleted: false } || time.GetElapsedTime(_calledAt) >= SharedAgeMax)
             {
                 _calledAt = time.GetTimestamp();
-                _call = connection.Locks.DescribeAsync(gateName, 1, CancellationToken.None);
+                _call = client.Locks.DescribeAsync(gateName, 1, CancellationToken.None);
                 _ = ObserveAsync(_call);
             }
             call = _call;

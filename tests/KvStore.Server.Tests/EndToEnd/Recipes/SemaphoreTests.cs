@@ -93,6 +93,18 @@ public sealed class SemaphoreTests(SingleNode node)
     }
 
     [Fact]
+    public async Task A_decorator_whose_keys_have_another_prefix_keeps_its_permits_and_cannot_take_jobs()
+    {
+        await using var client = await node.ConnectAsync();
+        var tenant = Decorator.WithLocks(client.WithPrefix("tenant/"), client.Locks);
+
+        await using var permit = await new KvSemaphore(tenant, "all-tenants", 1).AcquireAsync(RecipeNode.Long);
+
+        Assert.Null(await new KvSemaphore(client, "all-tenants", 1).TryAcquireAsync());
+        await Assert.ThrowsAsync<NotSupportedException>(() => new KvWorkQueue(tenant, "mails").TryTakeAsync());
+    }
+
+    [Fact]
     public async Task A_permit_whose_lease_was_lost_goes_to_who_waits_and_its_fence_is_refused()
     {
         var clock = new ClientClock();

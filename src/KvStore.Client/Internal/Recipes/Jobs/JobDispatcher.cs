@@ -48,8 +48,9 @@ internal sealed class JobDispatcher<TJob> where TJob : class, IJobAttempt
     private JobDispatcher(IJobSource<TJob> source, KvLockOptions options)
     {
         (_key, _source) = ((source.Client, source.Identity, options), source);
-        _environment = new RecipeEnvironment(source.Client);
-        _locks = new JobLocks(ClientConnection.Of(source.Client), source.LockScopeKey, options, OnReleased);
+        var connection = ClientConnection.Of(source.Client);
+        _environment = new RecipeEnvironment(connection);
+        _locks = new JobLocks(connection, source.LockScopeKey, options, OnReleased);
         _search = new JobSearch<TJob>(source, _locks, options.TimeToLive, Time);
     }
 

@@ -30,6 +30,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     private static readonly TimeSpan IdleSweepInterval = TimeSpan.FromSeconds(1);
 
     private readonly SearchHistory _history = source.Shared?.History ?? new(time);
+    private readonly KvClient _connection = ClientConnection.Of(source.Client);
     private readonly JobLockReader _lockReader = new(source.Client, source.LockScopeKey);
     private readonly List<JobCandidate> _candidates = [];
 
@@ -134,7 +135,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     public void SkipUnreadable(JobCandidate job, KvException cause)
     {
         _history.Unreadable.Add(job);
-        Log.JobUnreadable(new RecipeEnvironment(source.Client).Log, job.LockName, cause.Message);
+        Log.JobUnreadable(_connection.Dispatcher.Log, job.LockName, cause.Message);
     }
 
     /// <summary>Records that another client holds the lock of a job that had not been started.</summary>
@@ -260,8 +261,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     {
         if (first.Count == 0 || second.Count == 0) return first.Count == 0 ? second : first;
         // The revisions of a queue that is spread over several ranges give no order, so each list gets an equal chance.
-        var connection = ClientConnection.Of(source.Client);
-        var isSpread = RangeOf(connection, first[0]) != RangeOf(connection, second[0]);
+        var isSpread = RangeOf(_connection, first[0]) != RangeOf(_connection, second[0]);
         return _history.Merge(first, second,
             (left, right) => isSpread ? Ambient.Random.Next(2) == 0 : left.Arrival <= right.Arrival);
 
