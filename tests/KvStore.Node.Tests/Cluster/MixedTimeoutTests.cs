@@ -121,7 +121,7 @@ public sealed class MixedTimeoutTests : IDisposable
         Assert.Equal(Raised, PromiseAfterStart());
 
         TimeSpan PromiseAfterStart() => TimeSpan.FromMicroseconds(
-            new PromiseLimit(options, directory, disk, default, NullLogger.Instance).MicrosecondsAt(_cluster.Map));
+            new PromiseLimit(options, directory, disk, default, NullLogger.Instance).Microseconds);
     }
 
     private void Start(TimeSpan voters)

@@ -4,10 +4,10 @@ using static KvStore.Node.Tests.Repair.RottingCluster;
 
 namespace KvStore.Node.Tests.Repair;
 
-/// <summary>Tests the replacement of corrupt replicas at a cluster version that cannot fetch single records.</summary>
+/// <summary>Tests the replacement of corrupt replicas whose stores cannot mend single records.</summary>
 public sealed class ReplacementTests : IDisposable
 {
-    private readonly RottingCluster _cluster = new(seed: 1, version: 8);
+    private readonly RottingCluster _cluster = new(seed: 1, wrap: (_, store) => new UnmendableStore(store));
 
     private VirtualCluster World => _cluster.World;
 
