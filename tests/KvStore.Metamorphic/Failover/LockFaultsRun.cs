@@ -73,7 +73,8 @@ internal sealed class LockFaultsRun(ulong seed, ReplicatedCluster cluster)
         var blocker = await holder.Locks.AcquireAsync("queued", Long);
         var leased = await holder.Locks.AcquireAsync("leased", options);
         var fenced = await holder.Locks.AcquireAsync("fenced", options);
-        await new Client.Internal.Locks.LockCalls(holder).JoinQueueAsync("queued", leased.Lease, default);
+        await new Client.Internal.Locks.LockCalls(holder).JoinQueueAsync("queued", leased.Lease, value: default,
+            CancellationToken.None);
         await blocker.ReleaseAsync();
         await holder.Keyspace(Fragile).PutAsync("a", "1", new() { Lease = leased.Lease });
         await holder.Keyspace(Fragile).PutAsync("b", "1", new() { Fence = fenced.Fence });
