@@ -78,6 +78,20 @@ public sealed class StoppedClockTests
     }
 
     [Fact]
+    public void Occasional_small_steps_do_not_hold_a_timer_back()
+    {
+        using var timer = StartTimer(Timeout.InfiniteTimeSpan);
+
+        for (var step = 1; step <= 4; step++)
+        {
+            _application.Advance(TimeSpan.FromMilliseconds(1));
+            _real.AdvanceTo(step * Delay / 2);
+        }
+
+        Assert.Equal(1, _ticks);
+    }
+
+    [Fact]
     public void A_slow_clock_keeps_its_pace()
     {
         var began = _clock.GetTimestamp();

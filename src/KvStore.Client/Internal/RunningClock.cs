@@ -117,8 +117,12 @@ internal sealed class RunningClock(TimeProvider application, TimeProvider real) 
         {
             _setAt = now;
             _dueTime = dueTime;
-            _realTimer.Change(dueTime, Timeout.InfiniteTimeSpan);
+            CheckAfter(dueTime);
         }
+
+        /// <summary>Only a read of the clock notices a stop, so a long wait reads it repeatedly.</summary>
+        private void CheckAfter(TimeSpan delay) =>
+            _realTimer.Change(delay < StoppedAfter ? delay : StoppedAfter, Timeout.InfiniteTimeSpan);
 
         private void OnApplicationTick()
         {
@@ -145,7 +149,7 @@ internal sealed class RunningClock(TimeProvider application, TimeProvider real) 
                 var left = _dueTime - _clock.GetElapsedTime(_setAt, now);
                 if (left > TimeSpan.Zero || !isStopped)
                 {
-                    _realTimer.Change(left > RecheckMin ? left : RecheckMin, Timeout.InfiniteTimeSpan);
+                    CheckAfter(left > RecheckMin ? left : RecheckMin);
                     return;
                 }
 
