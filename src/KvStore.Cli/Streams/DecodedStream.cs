@@ -12,9 +12,7 @@ internal sealed class DecodedStream : Stream
     private const int ChunkLength = 1 << 16;
 
     private readonly StreamReader _reader;
-    private readonly Encoding _encoding;
-    private readonly Encoding _output;
-    private readonly string _remedy;
+    private readonly Content _content;
     private readonly char[] _chars = new char[ChunkLength];
     private readonly byte[] _bytes = new byte[Encoding.UTF8.GetMaxByteCount(ChunkLength)];
 
@@ -24,14 +22,14 @@ internal sealed class DecodedStream : Stream
     private long _lineFeeds;
     private long _carriageReturns;
 
-    private DecodedStream(Stream input, Encoding encoding, Encoding output, string remedy)
+    private DecodedStream(Stream input, Encoding encoding, Content content)
     {
         _reader =
             new StreamReader(input, encoding, detectEncodingFromByteOrderMarks: true, ChunkLength, leaveOpen: true);
-        _encoding = encoding;
-        _output = output;
-        _remedy = remedy;
+        _content = content;
     }
+
+    private enum Content { Import, Script }
 
     public override bool CanRead => true;
 
@@ -48,16 +46,13 @@ internal sealed class DecodedStream : Stream
     }
 
     /// <param name="encoding">The encoding of an input without a byte order mark.</param>
-    public static DecodedStream OfImport(Stream input, Encoding encoding) => new(input, encoding, Encoding.UTF8,
-        "specify the encoding of the file, such as --encoding windows-1252 for Excel's CSV in Western Europe and the "
-        + "Americas, or save the file as UTF-8");
+    public static DecodedStream OfImport(Stream input, Encoding encoding) => new(input, encoding, Content.Import);
 
     /// <summary>
     /// A script may contain binary keys and values. Without a byte order mark, it therefore passes through Latin-1,
     /// which preserves every byte.
     /// </summary>
-    public static DecodedStream OfScript(Stream input) =>
-        new(input, Encoding.Latin1, Encoding.Latin1, "save the text as UTF-8 without a byte order mark");
+    public static DecodedStream OfScript(Stream input) => new(input, Encoding.Latin1, Content.Script);
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -96,17 +91,37 @@ internal sealed class DecodedStream : Stream
         if (_encoder is null && text is ['\0', ..] or [_, '\0', ..])
             throw new TextInputException(TextDecoding.HasNulBytes);
 
-        var invalidAt = text.IndexOf(TextDecoding.InvalidOf(encoding));
+        var invalidAt = IndexOfInvalid(text, encoding);
         var valid = invalidAt < 0 ? text : text[..invalidAt];
         _lineFeeds += valid.Count('\n');
         _carriageReturns += valid.Count('\r');
         if (invalidAt >= 0)
         {
             var line = 1 + (_lineFeeds > 0 ? _lineFeeds : _carriageReturns);
-            throw new TextInputException($"{TextDecoding.DescribeInvalid(encoding, line)}; {_remedy}");
+            throw new TextInputException($"{TextDecoding.DescribeInvalid(encoding, line)}; {RemedyFor(encoding)}");
         }
 
-        _encoder ??= (ReferenceEquals(encoding, _encoding) ? _output : Encoding.UTF8).GetEncoder();
+        var isBinary = _content == Content.Script && encoding.IsSingleByte;
+        _encoder ??= (isBinary ? Encoding.Latin1 : Encoding.UTF8).GetEncoder();
         return _bytes.AsMemory(0, _encoder.GetBytes(text, _bytes, flush: false));
+    }
+
+    private int IndexOfInvalid(ReadOnlySpan<char> text, Encoding encoding)
+    {
+        var marked = text.IndexOf(TextDecoding.InvalidOf(encoding));
+        if (marked >= 0 || _content == Content.Script || !encoding.IsSingleByte) return marked;
+
+        // A code page decodes a byte that has no character as a control code.
+        return text.IndexOfAnyInRange('\u0080', '\u009F');
+    }
+
+    private string RemedyFor(Encoding encoding)
+    {
+        if (_content == Content.Script) return "save the text as UTF-8 without a byte order mark";
+
+        return TextDecoding.InvalidOf(encoding) == TextDecoding.Invalid
+            ? "specify the encoding of the file, such as --encoding windows-1252 for Excel's CSV in Western Europe "
+                + "and the Americas, or save the file as UTF-8"
+            : $"correct the line, or specify --encoding {encoding.WebName} to accept that character";
     }
 }

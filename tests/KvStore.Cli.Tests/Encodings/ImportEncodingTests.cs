@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json.Nodes;
 
 namespace KvStore.Cli.Tests.Encodings;
@@ -28,6 +29,8 @@ public sealed class ImportEncodingTests(SingleNode node) : IClassFixture<SingleN
     [InlineData("cp932", "85400a")]
     [InlineData("cp932", "ee")]
     [InlineData("gb18030", "81200a")]
+    [InlineData("iso-8859-15", "80")] // The € of Windows-1252.
+    [InlineData("latin1", "81")] // The ü of code page 850.
     [InlineData("utf-8", "c3")]
     public async Task Invalid_bytes_are_refused_with_their_line(string name, string invalid)
     {
@@ -38,6 +41,16 @@ public sealed class ImportEncodingTests(SingleNode node) : IClassFixture<SingleN
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("line 3 is not valid", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_replacement_character_in_UTF16_needs_the_name_of_the_encoding()
+    {
+        var file = Encoding.Unicode.GetBytes("\uFEFFid,a\n2,\uFFFD\n");
+
+        Assert.Contains("specify --encoding utf-16 to accept", (await ImportAsync(file, "utf-8")).Error,
+            StringComparison.Ordinal);
+        Assert.Equal(0, (await ImportAsync(file, "utf-16")).ExitCode);
     }
 
     private Task<CliRun> ImportAsync(byte[] file, string encoding) => CliRun.OfBytesAsync(
