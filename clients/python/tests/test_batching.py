@@ -200,13 +200,13 @@ def test_queued_writes_without_batches_take_over_the_connections_of_finished_one
 
 
 THROTTLED = (problem(429, "RESOURCE_EXHAUSTED")[:-1] + b', "retryAfterMs": 5000}', 429, PROBLEM_TYPE)
-OLD_NODE = (problem(404, "NOT_FOUND", "the HTTP API has no such path"), 404, PROBLEM_TYPE)
+UNKNOWN_ROUTE = (problem(404, "NOT_FOUND", "the HTTP API has no such path"), 404, PROBLEM_TYPE)
 
 
 @pytest.mark.parametrize(
     ("refusal", "may_have_run", "is_suspended"),
     [
-        (OLD_NODE, False, True),
+        (UNKNOWN_ROUTE, False, True),
         ((problem(401, "TOKEN_EXPIRED"), 401, PROBLEM_TYPE), False, False),
         ((problem(429, "RESOURCE_EXHAUSTED"), 429, PROBLEM_TYPE), False, False),
         ((problem(503, "UNAVAILABLE"), 503, PROBLEM_TYPE), False, False),

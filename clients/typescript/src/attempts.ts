@@ -1,10 +1,7 @@
 import type { Endpoint } from "./endpoints.js";
 import type { KvError } from "./error.js";
-import { certificateRefusal, closedAfterHandshake, emptyError, retryAfter } from "./failures.js";
+import { certificateRefusal, closedAfterHandshake, retryAfter } from "./failures.js";
 import { awaitsNewToken } from "./token-source.js";
-
-/** Another node may serve a call on which one has failed, but a call that fails everywhere must not circle for long. */
-const emptyErrorsMax = 5;
 
 /** Whether a node's refusal holds for all attempts with one idempotency key. RefusalProof.cs gives the reasons. */
 function provesNotApplied({ status, code, reason = "" }: KvError): boolean {
@@ -27,7 +24,6 @@ export class Attempts {
   #distrust: KvError | undefined;
   #refusedTokens = 0;
   #closedHandshakes = 0;
-  #emptyErrors = 0;
   #notBefore: Map<Endpoint, number> | undefined;
 
   constructor(hasIdempotencyKey: boolean) {
@@ -44,7 +40,6 @@ export class Attempts {
     if (error.code === "UNTRUSTED_CERTIFICATE") this.#distrust = error;
     if (error.reason === "STANDBY") this.closedSites++;
     if (error.reason === closedAfterHandshake) this.#closedHandshakes++;
-    if (error.reason === emptyError) this.#emptyErrors++;
     if (!(this.#hasIdempotencyKey && provesNotApplied(error))) error.outcomeUnknown = this.mayHaveApplied;
   }
 
@@ -81,7 +76,7 @@ export class Attempts {
     if (this.#distrust && this.hasTriedAllInVain(nodes))
       return Object.assign(this.#distrust, { outcomeUnknown: this.mayHaveApplied });
     // A node that stops can close one connection in the same way, but not several in a row.
-    if (error.reason === closedAfterHandshake && this.#closedHandshakes >= nodes + 2) return certificateRefusal(error);
-    return this.#emptyErrors >= emptyErrorsMax ? error : undefined;
+    const refusesCertificate = error.reason === closedAfterHandshake && this.#closedHandshakes >= nodes + 2;
+    return refusesCertificate ? certificateRefusal(error) : undefined;
   }
 }

@@ -205,7 +205,7 @@ export class Discovery {
     this.#endpoints.learn(usable.flat());
   }
 
-  /** Returns undefined if the node is unreachable, belongs to another cluster, or is too old to have the route. */
+  /** Returns undefined if the node is unreachable, or belongs to another cluster. */
   async #listNodes(endpoint: Endpoint): Promise<NodesJson["nodes"]> {
     try {
       return this.#nodesIn(await this.#request(endpoint));

@@ -9,13 +9,11 @@ import { release } from "./release.js";
 const untrusted = /^(CERT_|UNABLE_TO_(GET_ISSUER|VERIFY)|INVALID_(CA|PURPOSE)$|ERR_TLS_CERT_ALTNAME)|SELF_SIGNED/;
 /** The codes of errors that occur before any byte of the request is sent. */
 const unsent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
-/** All releases refuse an unknown path or method with these words, and with the codes of other errors. */
+/** Nodes refuse an unknown path or method with these words, and with the codes of other errors. */
 const unknownRoute = /^(the HTTP API has no such path|this path does not accept )/;
 
 /** The code and the reason of a connection that was closed directly after the TLS handshake. */
 export const closedAfterHandshake = "CLOSED_AFTER_HANDSHAKE";
-/** The reason of the status 500 without content, with which nodes up to release 0.7.0 report an internal error. */
-export const emptyError = "EMPTY_ERROR";
 /** The reason of a proxy's response with the header Retry-After. */
 export const retryAfter = "RETRY_AFTER";
 
@@ -33,7 +31,7 @@ export function replyError(reply: Reply, mayWrite: boolean): KvError {
   const isTransient = status >= 500 || status === 408 || status === 429 || retryAfterMs !== undefined;
   return new KvError({
     code: isTransient ? "UNAVAILABLE" : "INTERNAL", status, outcomeUnknown: mayWrite, retryAfterMs,
-    reason: retryAfterMs !== undefined ? retryAfter : status === 500 && !reply.body.length ? emptyError : undefined,
+    reason: retryAfterMs !== undefined ? retryAfter : undefined,
     detail: `${endpoint.url} returned the status ${status} without an error of KvStore's HTTP API.`
       + (status === 421 ? " If the node requires TLS, use https://." : ""),
   });

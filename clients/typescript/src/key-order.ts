@@ -142,7 +142,7 @@ export class KeyOrder {
     } catch (error) {
       const unsettled = waiters.filter(waiter => waiter.state === "sent");
       if (error instanceof KvError && !error.outcomeUnknown) {
-        // One of the writes may be the cause, or the cluster version, so each gets a request of its own.
+        // One of the writes may be the cause, so each gets a request of its own.
         for (const waiter of unsettled) Object.assign(waiter, { state: "waiting", write: undefined });
         line.waiting.unshift(...unsettled);
       } else {

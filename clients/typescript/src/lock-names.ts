@@ -43,8 +43,7 @@ export class LockNames {
     try {
       return (await this.#transport.json<{ ownLocks: boolean }>(call)).ownLocks;
     } catch (error) {
-      // The keyspace does not exist, or the node's release has no keyspaces with their own locks.
-      // A proxy's own 404 has another code.
+      // The keyspace does not exist. A proxy's own 404 has another code.
       if (error instanceof KvError && error.code === "NOT_FOUND") return false;
       throw error;
     }

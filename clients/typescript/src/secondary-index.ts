@@ -17,9 +17,9 @@ export interface IndexField {
   lowercase?: boolean;
   /** Indexes each element of an array. */
   each?: boolean;
-  /** Compares text by Unicode case folding and canonical equivalence. It needs cluster version 7. */
+  /** Compares text by Unicode case folding and canonical equivalence. */
   fold?: boolean;
-  /** Refuses a record in which the field is missing or null. It needs cluster version 7. */
+  /** Refuses a record in which the field is missing or null. */
   required?: boolean;
   /** For a tenant, the number of key segments that form it. The default is 1. */
   segments?: number;
@@ -30,7 +30,7 @@ export interface IndexField {
 /**
  * Returns the first field of a per-tenant index, whose entries are stored with the tenant's records. With the prefix
  * `t/`, the tenant of `t/acme/users/1` is `acme`. A query gives it as its first value, and a unique index is unique
- * within each tenant. With the subprefix `users/`, the index ignores `t/acme/files/1`. It needs cluster version 8.
+ * within each tenant. With the subprefix `users/`, the index ignores `t/acme/files/1`.
  */
 export function tenantField(options: Pick<IndexField, "segments" | "subprefix"> = {}): IndexField {
   return { pointer: "", type: "tenant", segments: 1, ...options };

@@ -12,7 +12,7 @@ export interface Change {
   entry: Entry;
   /** The replaced entry, if the watch asked for it and the key existed. */
   previous: Entry | undefined;
-  /** Why the cluster deleted the key. Absent if a request deleted it, on a standby, and below cluster version 9. */
+  /** Why the cluster deleted the key. Absent if a request deleted it, and on a standby. */
   cause?: "expired" | "leaseEnded";
 }
 

@@ -40,8 +40,6 @@ export class Worker<J extends Job> {
   readonly #transport: Transport;
   readonly #path: string;
   readonly #jobType: JobType<J>;
-  /** False if the nodes are of release 0.6.0 or earlier, where a worker can wait only by taking a job. */
-  #canIdle = true;
 
   constructor(transport: Transport, path: string, jobType: JobType<J>) {
     this.#transport = transport;
@@ -107,15 +105,10 @@ export class Worker<J extends Job> {
 
   /** Returns when a job may be available, or at the deadline. */
   async #idle(deadline: number, signal: AbortSignal | undefined): Promise<void> {
-    while (this.#canIdle && performance.now() < deadline) {
+    while (performance.now() < deadline) {
       const waitMs = nextWait(deadline, idlePollMs);
-      try {
-        const call = { query: { waitMs }, waitMs, signal };
-        if ((await this.send<{ available: boolean }>("wait", "GET", "/wait", call)).available) return;
-      } catch (error) {
-        if (!(error instanceof KvError && error.status === 404)) throw error;
-        this.#canIdle = false;
-      }
+      const call = { query: { waitMs }, waitMs, signal };
+      if ((await this.send<{ available: boolean }>("wait", "GET", "/wait", call)).available) return;
     }
   }
 

@@ -6,7 +6,7 @@ import { batchType, framesOf, pass, refuse, Relay, type Handler } from "./relay.
 import { isFullSize, range, seeded } from "./seeded.js";
 
 const seeds = range(isFullSize ? 100 : 4);
-const oldNode = refuse(404, "NOT_FOUND", "the HTTP API has no such path");
+const unknownRoute = refuse(404, "NOT_FOUND", "the HTTP API has no such path");
 const page = (status: number, type = "text/html"): Handler => ({ response }) =>
   response.writeHead(status, { "Content-Type": type }).end("<html>");
 const afterRunning = (handler: Handler): Handler => async visit => {
@@ -122,7 +122,7 @@ test("a batch carries the token once, and each write has its own idempotency key
 });
 
 test.for<[string, Handler]>([
-  ["an old node", oldNode],
+  ["a node without the route", unknownRoute],
   ["a proxy's size limit", page(413)],
   ["a firewall", page(403)],
   ["a redirect", page(302)],
@@ -169,7 +169,7 @@ test("the calls of a throttled batch are not sent singly at once", async () => {
 });
 
 test.for<[string, Handler, boolean]>([
-  ["an old node's refusal", oldNode, false],
+  ["a node's refusal", unknownRoute, false],
   ["a proxy's error", page(504), true],
   ["a maintenance page", page(200), true],
   ["a lost connection", ({ response }) => response.destroy(), true],

@@ -42,12 +42,10 @@ test("a refusal for memory is retried only if it has a delay", async () => {
   expect([error.message, error.isTransient]).toEqual(["too large", false]);
 });
 
-test("a call outlasts the errors of a proxy, but not five empty ones", async () => {
+test("a call outlasts the errors of a proxy", async () => {
   const page: Answer = response => response.writeHead(500).end("down");
   const last = refusal(400, { code: "INVALID_ARGUMENT" });
-  expect(await errorOfWrite(empty, empty, empty, empty, page, last)).toMatchObject({ status: 400 });
-  expect(await errorOfWrite(empty, empty, empty, empty, empty, last))
-    .toMatchObject({ code: "UNAVAILABLE", status: 500, outcomeUnknown: true });
+  expect(await errorOfWrite(...Array<Answer>(5).fill(empty), page, last)).toMatchObject({ status: 400 });
 });
 
 test("creating an index logs the node's warning, and an unknown state asks for an upgrade", async () => {

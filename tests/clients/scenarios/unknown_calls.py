@@ -9,7 +9,7 @@ from harness.stage import PATIENT, Stage
 
 from .frozen_nodes import cases
 
-# Discovery keeps its names, because every release has it.
+# Discovery keeps its names, because a client needs it before its calls.
 HTTP_RENAMINGS = [(r"^([A-Z]+ /v1/)(?!nodes)", r"\1later/"), (r"^[A-Z]+( /v1/(?!nodes))", r"LATER\1")]
 GRPC_RENAMINGS = [(r"/kvstore\.v1\.(?!Cluster/)", "/kvstore.v9."), (r"(/kvstore\.v1\.(?!Cluster/)\w+/)\w", r"\1X")]
 

@@ -4,12 +4,9 @@ from dataclasses import dataclass, field
 
 from ._call import Call
 from ._errors import KvError
-from ._failures import CLOSED_AFTER_HANDSHAKE, EMPTY_ERROR, RETRY_AFTER, UNTRUSTED
+from ._failures import CLOSED_AFTER_HANDSHAKE, RETRY_AFTER, UNTRUSTED
 from ._settings import Endpoint
 from ._tokens import awaits_new_token
-
-# Another node may serve a call on which one has failed, but a call that fails everywhere must not circle for long.
-_EMPTY_ERRORS_MAX = 5
 
 
 def proves_not_applied(error: KvError) -> bool:
@@ -33,7 +30,6 @@ class Attempts:
     """The factor of the next attempt's time limits."""
     _refused_tokens: int = 0
     _closed_handshakes: int = 0
-    _empty_errors: int = 0
     _not_before: dict[Endpoint, float] = field(default_factory=dict)
 
     def record(self, call: Call, error: KvError, token: str | None) -> None:
@@ -44,7 +40,6 @@ class Attempts:
         self.patience *= 2 if error.code == "DEADLINE_EXCEEDED" else 1
         self._refused_tokens += error.status == 401 and bool(token)
         self._closed_handshakes += error.reason == CLOSED_AFTER_HANDSHAKE
-        self._empty_errors += error.reason == EMPTY_ERROR
         if not (call.is_write and proves_not_applied(error)):
             error.outcome_unknown = self.may_have_applied
 
@@ -77,4 +72,4 @@ class Attempts:
             refusal = KvError(UNTRUSTED, error.detail, outcome_unknown=self.may_have_applied)
             refusal.__cause__ = error.__cause__
             return refusal
-        return error if self._empty_errors >= _EMPTY_ERRORS_MAX else None
+        return None

@@ -196,7 +196,7 @@ class Discovery:
             process.leaders.mark_working(node)
 
     async def _list_nodes(self, endpoint: Endpoint) -> list[Endpoint]:
-        """Returns no nodes if this one is unreachable, belongs to another cluster, or is too old to have the route."""
+        """Returns no nodes if this one is unreachable, or belongs to another cluster."""
         try:
             return self._nodes_in(await self._send(Call("nodes", "GET", "nodes", endpoint=endpoint), None))
         except (KvError, OSError, ValueError) as error:

@@ -16,8 +16,6 @@ from ._wire import Json
 
 UNTRUSTED = "UNTRUSTED_CERTIFICATE"
 CLOSED_AFTER_HANDSHAKE = "CLOSED_AFTER_HANDSHAKE"
-EMPTY_ERROR = "EMPTY_ERROR"
-"""The reason of the status 500 without content, with which nodes up to release 0.7.0 report an internal error."""
 RETRY_AFTER = "RETRY_AFTER"
 """The reason of a proxy's response with the header Retry-After."""
 
@@ -34,7 +32,7 @@ _ARGUMENTS = {
     "else": "otherwise",
 }  # fmt: skip
 _LEADING_NAMES = re.compile(r"(?:[$\w.\[\]]+: )*(?:[\w.]+(?= ))?")
-# All releases refuse an unknown path or method with these words, and with the codes of other errors.
+# Nodes refuse an unknown path or method with these words, and with the codes of other errors.
 _UNKNOWN_ROUTE = ("the HTTP API has no such path", "this path does not accept ")
 
 
@@ -112,8 +110,6 @@ def response_error(response: Reply, *, may_write: bool) -> KvError:
     )
     if retry_after is not None:
         error.reason, error.retry_after = RETRY_AFTER, retry_after
-    elif status == 500 and not response.content:
-        error.reason = EMPTY_ERROR
     return error
 
 

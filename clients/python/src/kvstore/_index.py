@@ -97,7 +97,7 @@ class Index(IndexReader):
 
 
 def _field_members(field: IndexField) -> Json:
-    """Omits the options that are not set, because earlier nodes refuse the names that they do not know."""
+    """Omits the options that are not set."""
     return {name: value for name, value in asdict(field).items() if value or name == "pointer"}
 
 

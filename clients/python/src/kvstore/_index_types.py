@@ -33,9 +33,9 @@ class IndexField:
     each: bool = False
     """Indexes each element of an array."""
     fold: bool = False
-    """Compares text by Unicode case folding and canonical equivalence. It needs cluster version 7."""
+    """Compares text by Unicode case folding and canonical equivalence."""
     required: bool = False
-    """Refuses a record in which the field is missing or null. It needs cluster version 7."""
+    """Refuses a record in which the field is missing or null."""
     segments: int = 0
     """For a tenant, the number of key segments that form it."""
     subprefix: str = ""
@@ -46,8 +46,7 @@ class IndexField:
         """Returns the first field of a per-tenant index, whose entries are stored with the tenant's records.
 
         With the prefix "t/", the tenant of t/acme/users/1 is "acme". A query gives it as its first value, and a unique
-        index is unique within each tenant. With the subprefix "users/", the index ignores t/acme/files/1. It needs
-        cluster version 8.
+        index is unique within each tenant. With the subprefix "users/", the index ignores t/acme/files/1.
         """
         return IndexField("", "tenant", segments=segments, subprefix=subprefix)
 

@@ -131,7 +131,7 @@ class KeyOrder:
         except Exception as error:
             unanswered = [waiter for waiter in waiters if not waiter.turn.done()]
             if isinstance(error, KvError) and not error.outcome_unknown:
-                # One of the writes may be the cause, or the cluster version, so each gets a request of its own.
+                # One of the writes may be the cause, so each gets a request of its own.
                 for waiter in reversed(unanswered):
                     waiter.is_sent = False
                     waiter.weight = _WEIGHT_MAX + 1

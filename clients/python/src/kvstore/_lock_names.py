@@ -38,8 +38,7 @@ class LockNames:
         try:
             return bool((await self._transport.json(call))["ownLocks"])
         except KvError as error:
-            # The keyspace does not exist, or the node's release has no keyspaces with their own locks.
-            # A proxy's own 404 has another code.
+            # The keyspace does not exist. A proxy's own 404 has another code.
             if error.code == "NOT_FOUND":
                 return False
             raise

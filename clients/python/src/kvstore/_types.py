@@ -93,7 +93,7 @@ class Change:
     previous: Entry | None
     """The replaced entry, if the watch asked for it and the key existed."""
     cause: Literal["expired", "leaseEnded"] | None = None
-    """Why the cluster deleted the key. None if a request deleted it, on a standby, and below cluster version 9."""
+    """Why the cluster deleted the key. None if a request deleted it, and on a standby."""
 
 
 @dataclass(frozen=True)

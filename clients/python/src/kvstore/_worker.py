@@ -48,8 +48,6 @@ class Worker(Generic[J]):
         self._ttl = ttl
         self._lock = {"ttlMs": milliseconds(ttl), "keyspaceLocks": transport.settings.lock_scope == "keyspace"}
         self._retries: Json = {}
-        self._can_idle = True
-        """False if the nodes are of release 0.6.0 or earlier, where a worker can wait only by taking a job."""
 
     @asynccontextmanager
     async def take(self, *, wait: float | None = None) -> AsyncIterator[J | None]:
@@ -160,16 +158,11 @@ class Worker(Generic[J]):
             raise errors[0]
 
     async def _await_job(self, deadline: float, is_wanted: Callable[[], bool]) -> None:
-        while self._can_idle and is_wanted() and (wait := min(_clock.until(deadline - _POLL), _IDLE_POLL)):
+        while is_wanted() and (wait := min(_clock.until(deadline - _POLL), _IDLE_POLL)):
             call = Call(f"{self._kind}.wait", "GET", f"{self._path}/wait", wait=wait, is_wanted=is_wanted)
             call.query["waitMs"] = milliseconds(wait)
-            try:
-                if (await self._transport.json(call))["available"]:
-                    return
-            except KvError as error:
-                if error.status != 404:
-                    raise
-                self._can_idle = False
+            if (await self._transport.json(call))["available"]:
+                return
 
     async def _claim(self, wait: float, is_wanted: Callable[[], bool]) -> tuple[J | None, bool]:
         """Returns a job or None, and whether a job was given back because its lease had expired on the way."""

@@ -2,7 +2,7 @@ const suspendedForMs = 60_000;
 /** A restart or a dropped idle connection breaks one batch or two. A proxy that drops batches breaks all. */
 const breaksMax = 3;
 
-/** Decides whether an endpoint gets batches. An old node or a proxy may be unable to serve them. */
+/** Decides whether an endpoint gets batches. A proxy may be unable to serve them. */
 export class Suspension {
   #endsAt: number | undefined;
   #breaks = 0;
