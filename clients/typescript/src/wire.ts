@@ -79,8 +79,7 @@ function toWire(request: unknown): unknown {
   if (Array.isArray(request)) return request.map(toWire);
   return Object.fromEntries(Object.entries(request).map(([name, member]: [string, unknown]) => {
     if (isUint8Array(member)) return [`${name}Base64`, btoa(toBinary(member))];
-    // All releases of the server know this update as `append`.
-    if (name === "numberedPut") return ["append", toWire(member)];
+    if (name === "append") return ["numberedPut", toWire(member)];
     return [name, documents.has(name) ? member : toWire(member)];
   }));
 }

@@ -216,7 +216,7 @@ class Client(JsonReader):
         if not return_document:
             call.headers["Prefer"] = "return=minimal"
         # A numbered put also writes other keys.
-        if "append" in change.json:
+        if "numberedPut" in change.json:
             call.ordered_as = None
         return read_entry(self._transport, await self._transport.json(call))
 

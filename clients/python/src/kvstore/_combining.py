@@ -12,10 +12,10 @@ def combine(first: Json, second: Json) -> Json | None:
         return None
     change: Json
     match first, second:
-        case {"append": one}, {"append": other} if one["prefixBase64"] == other["prefixBase64"]:
+        case {"numberedPut": one}, {"numberedPut": other} if one["prefixBase64"] == other["prefixBase64"]:
             values = one.get("values") or [{"valueBase64": one["valueBase64"]}]
             values.append({"valueBase64": other["valueBase64"]})
-            change = {"append": {"prefixBase64": one["prefixBase64"], "values": values}}
+            change = {"numberedPut": {"prefixBase64": one["prefixBase64"], "values": values}}
         case {"increment": one}, {"increment": other}:
             change = {"increment": one + other}
             for name, tightest in (("min", max), ("max", min)):

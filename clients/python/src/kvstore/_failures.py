@@ -27,7 +27,7 @@ _ARGUMENTS = {
     "retryDelayMs": "retry_delay (in milliseconds)", "maxRetryDelayMs": "max_retry_delay (in milliseconds)",
     "maxAttempts": "max_attempts", "keepTtl": "keep_ttl", "setTtl": "set_ttl", "fenceToken": "fence.token",
     "quotaBytes": "quota_bytes", "startsWith": "starts_with", "modRevision": "mod_revision",
-    "createRevision": "create_revision", "numberedPut": "numbered_put", "append": "numbered_put",
+    "createRevision": "create_revision", "numberedPut": "numbered_put",
     "keepMin": "keep_min", "keepMax": "keep_max", "min": "minimum", "max": "maximum", "if": "conditions",
     "else": "otherwise",
 }  # fmt: skip

@@ -3,7 +3,7 @@ from ._wire import Json, key_query, to_bytes, to_range
 
 _BYTES_MAX = 512
 _KEYS = ("keyBase64", "prefixBase64", "startBase64", "endBase64")
-_OPERATIONS = ("get", "put", "setTtl", "delete", "update", "append")
+_OPERATIONS = ("get", "put", "setTtl", "delete", "update", "numberedPut")
 
 
 class KeyPrefix:

@@ -33,7 +33,7 @@ def keep_max(number: int) -> Update:
 
 def numbered_put(prefix: Bytes, value: Bytes) -> Update:
     """Increments the key as a counter, and stores the value under the prefix and the new number with 20 digits."""
-    return Update({"append": bytes_members(prefix=prefix, value=value)})
+    return Update({"numberedPut": bytes_members(prefix=prefix, value=value)})
 
 
 append = numbered_put
