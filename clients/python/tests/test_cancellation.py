@@ -43,7 +43,8 @@ def test_a_job_that_arrives_during_a_cancellation_keeps_its_attempt(kv: kvstore.
         assert task
 
         def cancel(data: bytes) -> object:
-            task.cancel()
+            if b'"receipt"' in data:
+                task.cancel()
             return parse(data)
 
         with mock.patch("json.loads", cancel):
@@ -62,7 +63,8 @@ def test_a_job_that_arrives_as_the_event_loop_stops_keeps_its_attempt(kv: kvstor
         parse = json.loads
 
         def stop(data: bytes) -> object:
-            asyncio.get_running_loop().stop()
+            if b'"receipt"' in data:
+                asyncio.get_running_loop().stop()
             return parse(data)
 
         with mock.patch("json.loads", stop):

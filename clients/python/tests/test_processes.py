@@ -88,8 +88,9 @@ def interrupt_a_take(url: str, name: str) -> None:
     parse, interrupted = json.loads, threading.Event()
 
     def interrupt(data: bytes) -> object:
-        signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
-        interrupted.wait()
+        if b'"receipt"' in data:
+            signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
+            interrupted.wait()
         return parse(data)
 
     with kvstore.Client(url) as kv:
