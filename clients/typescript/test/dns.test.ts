@@ -1,16 +1,17 @@
 import dns from "node:dns";
+import { EventEmitter, once } from "node:events";
 import { Client } from "@kvstore/client";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { FakeNode } from "./fake-node.js";
 
 const options = { timeoutMs: 120_000, attemptTimeoutMs: 60_000, logger: { warn: () => undefined } };
-const until = (isDone: () => unknown) => vi.waitUntil(isDone, { timeout: 120_000 });
 
 /** Replaces the system's resolver. It gives every name that ends with .test the same answer. */
 class FaultyDns {
   errorCode: string | undefined;
   isHeld = false;
-  readonly answered = new Set<string>();
+  /** Emits each name whose lookup has finished. */
+  readonly answers = new EventEmitter();
   readonly #held: (() => void)[] = [];
 
   constructor() {
@@ -19,9 +20,9 @@ class FaultyDns {
     const lookup = (name: string, terms: dns.LookupOptions, done: Callback): void => {
       if (!name.endsWith(".test")) return system(name, terms, done);
       const answer = (): void => {
-        this.answered.add(name);
         if (this.errorCode) done(Object.assign(new Error(this.errorCode), { code: this.errorCode }), []);
         else done(null, terms.all ? [{ address: "127.0.0.1", family: 4 }] : "127.0.0.1", 4);
+        this.answers.emit(name);
       };
       return void (this.isHeld ? this.#held.push(answer) : setImmediate(answer));
     };
@@ -47,8 +48,9 @@ test.for(outages)("The last addresses serve reconnections and failovers while DN
   async ([isHeld, errorCode]) => {
     const [first, second, faulty] = [await startNamed(1), await startNamed(2), new FaultyDns()];
     const kv = new Client(`${first.address},${second.address}`, { ...options, spread: false });
+    const prefetched = once(faulty.answers, "kv2.test");
     expect(await kv.count()).toBe(1);
-    await until(() => faulty.answered.size === 2);
+    await prefetched;
 
     Object.assign(faulty, { isHeld, errorCode });
     first.isDown = true;
@@ -59,12 +61,14 @@ test.for(outages)("The last addresses serve reconnections and failovers while DN
 
 test("A name without addresses fails calls until a lookup succeeds", async () => {
   const [node, faulty] = [await startNamed(1), new FaultyDns()];
-  const kv = new Client(node.address, { ...options, timeoutMs: 3000, spread: false });
+  const clock = vi.spyOn(performance, "now").mockReturnValue(0);
+  onTestFinished(() => clock.mockRestore());
+  const kv = new Client(node.address, { ...options, spread: false });
 
   faulty.errorCode = "ENOTFOUND";
-  await expect(kv.count()).rejects.toThrow();
+  faulty.answers.once("kv1.test", () => clock.mockReturnValue(options.timeoutMs));
+  await expect(kv.count()).rejects.toMatchObject({ code: "UNAVAILABLE", cause: { code: "ENOTFOUND" } });
 
-  // A busy machine can use up the short timeout.
   faulty.errorCode = undefined;
-  await expect.poll(() => kv.count(), { timeout: 120_000 }).toBe(1);
+  expect(await kv.count()).toBe(1);
 });
