@@ -10,5 +10,7 @@ export default defineConfig(
     files: ["src/**"],
     extends: [typescript.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { project: "tsconfig.json" } },
+    // src/real-time.ts has the clocks and timers that an application's tests cannot fake.
+    rules: { "no-restricted-globals": ["error", "performance", "setImmediate", "setInterval", "setTimeout"] },
   },
 );

@@ -3,6 +3,7 @@ import type { Reply } from "./connector.js";
 import type { Endpoint, Endpoints } from "./endpoints.js";
 import { KvError } from "./error.js";
 import { unrelatedClustersError } from "./failures.js";
+import { monotonicNow } from "./real-time.js";
 import { waitFor } from "./time.js";
 
 const intervalMs = 60_000;
@@ -74,7 +75,7 @@ export class Discovery {
         await waitFor(this.#search, Infinity, signal);
         return;
       } catch (error) {
-        const hasTime = isShared && deadline - performance.now() > searchMinMs;
+        const hasTime = isShared && deadline - monotonicNow() > searchMinMs;
         if (!(error instanceof KvError && error.isTransient && hasTime)) throw error;
       }
     }
@@ -104,8 +105,8 @@ export class Discovery {
   /** Asks a node that has just answered, unless the list is recent. No call waits for the result. */
   refreshIfDue(source: Endpoint, warn: (message: string) => void): void {
     const isOnStandby = this.#generation === standby;
-    if (!(this.#spreads || isOnStandby) || performance.now() < this.#dueAt) return;
-    this.#dueAt = performance.now() + (isOnStandby ? standbyIntervalMs : intervalMs);
+    if (!(this.#spreads || isOnStandby) || monotonicNow() < this.#dueAt) return;
+    this.#dueAt = monotonicNow() + (isOnStandby ? standbyIntervalMs : intervalMs);
     this.#refresh(source).catch((error: unknown) =>
       warn(`The list of nodes from ${source.url} is not valid. ${String(error)}`));
   }

@@ -1,5 +1,6 @@
 import type { KvError } from "./error.js";
 import type { ClientOptions } from "./options.js";
+import { monotonicNow } from "./real-time.js";
 
 const avoidedForMs = 10_000;
 
@@ -91,7 +92,7 @@ export class Endpoints {
 
   /** Keeps failovers away from a node for a while. */
   avoid(endpoint: Endpoint): void {
-    this.#failedAt.set(endpoint, performance.now());
+    this.#failedAt.set(endpoint, monotonicNow());
   }
 
   /**
@@ -116,7 +117,7 @@ export class Endpoints {
    * isolated node responds only after waiting for a leader, so each return to it would delay all calls.
    */
   #choose(nodes: Endpoint[], start: number): Endpoint {
-    const horizon = performance.now() - avoidedForMs;
+    const horizon = monotonicNow() - avoidedForMs;
     const avoidance = (node: Endpoint): number => Math.max(this.#failedAt.get(node) ?? horizon, horizon);
     return [...nodes.slice(start), ...nodes.slice(0, start)]
       .reduce((best, node) => avoidance(node) < avoidance(best) ? node : best);

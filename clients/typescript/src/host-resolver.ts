@@ -1,5 +1,6 @@
 import type * as Dns from "node:dns";
 import type { LookupFunction } from "node:net";
+import { monotonicNow } from "./real-time.js";
 import { waitFor } from "./time.js";
 
 /** How long after its start a lookup is awaited, if there is an earlier answer. */
@@ -63,7 +64,7 @@ export class HostResolver {
     const earlier = this.#hosts.get(name)?.addresses;
     const { finished, beganAt } = this.#refresh(name);
     if (!earlier) return await finished;
-    return await waitFor(finished, beganAt + refreshWaitMaxMs - performance.now()) ?? earlier;
+    return await waitFor(finished, beganAt + refreshWaitMaxMs - monotonicNow()) ?? earlier;
   }
 
   /** Starts a lookup, or returns the one that is running. */
@@ -71,7 +72,7 @@ export class HostResolver {
     const host = this.#hosts.get(name) ?? {};
     this.#hosts.set(name, host);
     return host.running ??= {
-      beganAt: performance.now(),
+      beganAt: monotonicNow(),
       finished: this.#lookUp(name).then(outcome => {
         delete host.running;
         if (Array.isArray(outcome)) host.addresses = outcome;

@@ -3,7 +3,7 @@ import type { Reply } from "./connector.js";
 import { KvError, type Problem } from "./error.js";
 import { abortError } from "./failures.js";
 import { parseJson, stringifyJson } from "./json.js";
-import { builtin } from "./platform.js";
+import { afterThisTurn, monotonicNow } from "./real-time.js";
 import { onAbort } from "./signals.js";
 import { startNetworkTimer } from "./time.js";
 import { bodyOf, type Call } from "./wire.js";
@@ -14,8 +14,6 @@ const weightMax = 250;
 const patchWeight = 31;
 const valueLengthMax = 16_384;
 const anyReplica: unknown[] = ["follower", "bounded", "stale"];
-/** The original function, because the fake timers of an application's tests would hold back its calls. */
-const afterThisTurn: (callback: () => void) => unknown = builtin("node:timers")?.setImmediate ?? setTimeout;
 
 /** A write as an element of the member `writes`. */
 interface SharedWrite {
@@ -90,7 +88,7 @@ export class KeyOrder {
       };
       call.signal?.throwIfAborted();
       const waiter: Waiter = {
-        call, startedAt: performance.now(), write: sharedWriteOf(call), state: "waiting",
+        call, startedAt: monotonicNow(), write: sharedWriteOf(call), state: "waiting",
         resolve: settling<Reply | undefined>(resolve), reject: settling<unknown>(reject),
       };
       this.#lines.get(key)?.waiting.push(waiter);

@@ -3,6 +3,7 @@ import type { Reply } from "./connector.js";
 import type { Endpoint, Endpoints } from "./endpoints.js";
 import type { KvError } from "./error.js";
 import type { Commit } from "./operations.js";
+import { monotonicNow } from "./real-time.js";
 import type { Call } from "./wire.js";
 
 const hintsMax = 2048;
@@ -63,8 +64,8 @@ export class Leaders {
     if (!address) return undefined;
     this.#store({ start: fromHex(start), end: fromHex(end), address });
     const node = this.#endpoints.discovered.get(address);
-    if (!node || this.#working.has(node) || performance.now() < (this.#probeAt.get(node) ?? 0)) return undefined;
-    this.#probeAt.set(node, performance.now() + probeIntervalMs);
+    if (!node || this.#working.has(node) || monotonicNow() < (this.#probeAt.get(node) ?? 0)) return undefined;
+    this.#probeAt.set(node, monotonicNow() + probeIntervalMs);
     return node;
   }
 
@@ -74,7 +75,7 @@ export class Leaders {
 
   /** Sends no calls to a node until it has answered a later probe. Returns whether it was in use. */
   suspend(node: Endpoint): boolean {
-    this.#probeAt.set(node, performance.now() + probeIntervalMs);
+    this.#probeAt.set(node, monotonicNow() + probeIntervalMs);
     return this.#working.delete(node);
   }
 

@@ -1,6 +1,7 @@
 // The clock of leases, which counts the time for which the machine sleeps. `performance.now` and timers stop during
 // sleep on Linux, so this clock adds the time that a second clock has gained on them.
 import { readUptime } from "./platform.js";
+import { monotonicNow, wallNow } from "./real-time.js";
 import { onAbort } from "./signals.js";
 import { startTimer } from "./time.js";
 
@@ -21,13 +22,13 @@ let stopChecks = (): void => undefined;
 
 /** Returns monotonic milliseconds. Where the second clock is the wall clock, a step forward counts as sleep. */
 export function leaseNow(): number {
-  const [before, wall] = [performance.now(), Date.now()];
+  const [before, wall] = [monotonicNow(), wallNow()];
   // Reading the uptime is slow, so it happens about once per millisecond at most.
   if (wall === last.wall && before - last.monotonic < 1) return before + sleptMs;
   last = { wall, monotonic: before };
   const uptime = readUptime();
   // The process can be paused at any point, so the lead is known only within these bounds.
-  const now = performance.now();
+  const now = monotonicNow();
   const [least, most] = [(uptime ?? wall) - now, (uptime ?? wall) - before];
   if (leadMs === undefined || (uptime === undefined && most < leadMs - stepMinMs)) leadMs = most;
   if (least > leadMs) [sleptMs, leadMs] = [sleptMs + least - leadMs, least];

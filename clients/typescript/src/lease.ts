@@ -2,6 +2,7 @@ import type { Bytes } from "./bytes.js";
 import { hasCode, KvError } from "./error.js";
 import { leaseNow, sleepUntil, startLeaseTimer } from "./lease-clock.js";
 import type { CallOptions } from "./options.js";
+import { monotonicNow } from "./real-time.js";
 import { linkedController, refreshOnRead } from "./signals.js";
 import { backoff, sleep } from "./time.js";
 import type { Transport } from "./transport.js";
@@ -55,12 +56,12 @@ export class Lease implements AsyncDisposable {
     const place = lock === undefined && nearKey
       ? { nearKey: transport.prefix.add(nearKey), keyspace: transport.keyspaceName } : { lock };
     const call = { operation: "lease.grant", method: "POST", path: "leases", body: { ttlMs, ...place }, signal };
-    for (const deadline = performance.now() + transport.timeoutMs; ;) {
+    for (const deadline = monotonicNow() + transport.timeoutMs; ;) {
       const sentAt = leaseNow();
       try {
         return await Lease.hold(transport, await transport.json(call), sentAt, signal);
       } catch (error) {
-        if (!hasCode(error, "LEASE_NOT_FOUND") || signal?.aborted || performance.now() >= deadline) throw error;
+        if (!hasCode(error, "LEASE_NOT_FOUND") || signal?.aborted || monotonicNow() >= deadline) throw error;
       }
     }
   }

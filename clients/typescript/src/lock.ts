@@ -2,6 +2,7 @@ import type { Bytes } from "./bytes.js";
 import { hasCode, KvError } from "./error.js";
 import { Lease, type LeaseOptions } from "./lease.js";
 import type { Fence } from "./options.js";
+import { monotonicNow } from "./real-time.js";
 import { linkedController } from "./signals.js";
 import { nextWait, waitFor } from "./time.js";
 import type { Transport } from "./transport.js";
@@ -66,7 +67,7 @@ export class Lock implements AsyncDisposable {
  */
 export async function claim(transport: Transport, name: string, options: LockOptions, value?: Bytes):
   Promise<[Lease, Fence]> {
-  const deadline = performance.now() + (options.waitMs ?? Infinity);
+  const deadline = monotonicNow() + (options.waitMs ?? Infinity);
   for (;;) {
     const lock = await transport.lockNames.resolve(name, options.signal);
     const call = value === undefined
@@ -103,6 +104,6 @@ async function waitInQueue(transport: Transport, call: Call, lease: Lease, deadl
     const { token } = await transport.json<{ token?: string }>({ ...call, body, waitMs });
     lease.signal.throwIfAborted();
     if (token !== undefined) return token;
-  } while (performance.now() < deadline);
+  } while (monotonicNow() < deadline);
   return undefined;
 }

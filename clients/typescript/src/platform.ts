@@ -9,6 +9,7 @@ interface Builtins {
   "node:https": typeof import("node:https");
   "node:net": typeof import("node:net");
   "node:os": typeof import("node:os");
+  "node:perf_hooks": typeof import("node:perf_hooks");
   "node:timers": typeof import("node:timers");
   "node:tls": typeof import("node:tls");
   "node:util": { TextEncoder: typeof TextEncoder; TextDecoder: typeof TextDecoder };

@@ -1,3 +1,4 @@
+import { monotonicNow } from "./real-time.js";
 import { startTimer, waitFor } from "./time.js";
 
 const limitMin = 16;
@@ -72,11 +73,11 @@ export class RetryBudget {
   }
 
   get #isQuiet(): boolean {
-    return performance.now() >= this.#quietAt;
+    return monotonicNow() >= this.#quietAt;
   }
 
   #hold(retryAfterMs: number): void {
-    this.#quietAt = performance.now() + Math.min(retryAfterMs, quietMs) + quietMs;
+    this.#quietAt = monotonicNow() + Math.min(retryAfterMs, quietMs) + quietMs;
     // The refusals that arrive during one hold have the same cause, so only the first lowers the limit.
     if (this.#held++ > 0) return;
 

@@ -1,4 +1,5 @@
 import { KvError } from "./error.js";
+import { monotonicNow } from "./real-time.js";
 import { waitFor } from "./time.js";
 import type { TokenSource } from "./token-source.js";
 
@@ -20,13 +21,13 @@ export class SignIn {
 
   /** The current token, unless the client needs a new one. */
   get token(): string | undefined {
-    return performance.now() < this.#dueAt ? this.#token : undefined;
+    return monotonicNow() < this.#dueAt ? this.#token : undefined;
   }
 
   /** Waits for a new token until the deadline. Aborting the signal stops only this caller's wait. */
   async wait(deadline: number, signal: AbortSignal | undefined): Promise<string> {
     this.#pending ??= this.#signIn().finally(() => this.#pending = undefined);
-    const token = await waitFor(this.#pending, deadline - performance.now(), signal);
+    const token = await waitFor(this.#pending, deadline - monotonicNow(), signal);
     if (token !== undefined) return token;
     throw new KvError({ code: "DEADLINE_EXCEEDED", detail: "No node answered the sign-in in time." });
   }
@@ -42,7 +43,7 @@ export class SignIn {
       this.#warn(`The previous token stays in use. ${String(error)}`);
       return { token: this.#token, reuseMs: 0 };
     });
-    this.#dueAt = performance.now() + Math.max(reuseMs, reuseMinMs);
+    this.#dueAt = monotonicNow() + Math.max(reuseMs, reuseMinMs);
     return this.#token = token;
   }
 }

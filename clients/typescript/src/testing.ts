@@ -10,10 +10,11 @@ import { get } from "node:http";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "./client.js";
 import { hasCode } from "./error.js";
 import type { ClientOptions } from "./options.js";
+import { monotonicNow } from "./real-time.js";
+import { sleep } from "./time.js";
 
 export interface NodeOptions {
   /**
@@ -87,8 +88,8 @@ export class TemporaryNode implements AsyncDisposable {
     for (let attempt = 1; ; attempt++) {
       const addresses = await freeAddresses(3);
       const node = new TemporaryNode(addresses, options);
-      const deadline = performance.now() + node.#timeoutMs;
-      while (!node.#hasExited && performance.now() < deadline) {
+      const deadline = monotonicNow() + node.#timeoutMs;
+      while (!node.#hasExited && monotonicNow() < deadline) {
         if (await isReady(`http://${addresses[2]}/readyz`)) return node.#keepProcessAlive(false);
         await sleep(20);
       }

@@ -1,3 +1,4 @@
+import { monotonicNow, realClearTimeout, realSetTimeout } from "./real-time.js";
 import { onAbort } from "./signals.js";
 
 /** Waits for the given time. If the signal is aborted, throws its reason. */
@@ -21,8 +22,8 @@ export async function waitFor<T>(promise: Promise<T> | undefined, milliseconds: 
 
 /** Like `setTimeout`, which would fire at once for a delay that exceeds 32 bits. Returns a function that stops it. */
 export function startTimer(callback: () => void, milliseconds: number): () => void {
-  const timer = setTimeout(callback, Math.min(Math.max(Math.ceil(milliseconds), 0), 2 ** 31 - 1));
-  return () => clearTimeout(timer);
+  const timer = realSetTimeout(callback, Math.min(Math.max(Math.ceil(milliseconds), 0), 2 ** 31 - 1));
+  return () => realClearTimeout(timer);
 }
 
 /**
@@ -41,5 +42,5 @@ export function backoff(failures: number): number {
 
 /** Returns how long the next request of a repeated wait may take. */
 export function nextWait(deadline: number, pollMs: number): number {
-  return Math.ceil(Math.min(Math.max(deadline - performance.now(), 0), pollMs));
+  return Math.ceil(Math.min(Math.max(deadline - monotonicNow(), 0), pollMs));
 }

@@ -10,6 +10,7 @@ import { parseJson, stringifyJson } from "./json.js";
 import type { Integer, Operation, Update } from "./operations.js";
 import type { EnqueueOptions, Expiry, PutOptions, Range, ScanOptions } from "./options.js";
 import { checkRange, getEntry, readPages } from "./reads.js";
+import { monotonicNow } from "./real-time.js";
 import { readSnapshot } from "./snapshot-read.js";
 import { backoff } from "./time.js";
 import type { Transport } from "./transport.js";
@@ -53,7 +54,7 @@ export class Transaction {
    */
   static async run<T>(transport: Transport, commit: Call & { body: object },
     body: (transaction: Transaction) => T | Promise<T>, completed?: CompletedJob): Promise<T> {
-    const deadline = performance.now() + transport.timeoutMs;
+    const deadline = monotonicNow() + transport.timeoutMs;
     const path = `${transport.keyspace}/transactions`;
     const check = { operation: "transaction", method: "POST", path, signal: commit.signal };
     const headers = { Prefer: "return=minimal" };
@@ -80,7 +81,7 @@ export class Transaction {
         // The reads are no snapshot, so the error counts only if the function has seen a consistent state.
         if (await areReadsCurrent()) throw outcome.reason;
       }
-      if (performance.now() >= deadline) {
+      if (monotonicNow() >= deadline) {
         const detail = `The transaction conflicted ${conflicts + 1} times. Read fewer keys or use atomic updates, `
           + "and check that the function writes through its transaction and not through the client.";
         throw new KvError({ code: "CONFLICT", detail });

@@ -13,6 +13,7 @@ import { FetchConnector } from "./fetch-connector.js";
 import { KeyOrder } from "./key-order.js";
 import { isVerdict, Leaders } from "./leaders.js";
 import { LockNames } from "./lock-names.js";
+import { monotonicNow } from "./real-time.js";
 import { release } from "./release.js";
 import { NodeConnector } from "./node-connector.js";
 import type { ClientOptions } from "./options.js";
@@ -160,7 +161,7 @@ export class Transport {
       ? new CallSpan(tracer, call.operation, this.keyspaceName, this.warn) : undefined;
     if (span) Object.assign(request.headers, span.headers);
     const key = this.#order.keyOf(call);
-    const result = key === undefined ? this.#start(call, request, read, performance.now(), span)
+    const result = key === undefined ? this.#start(call, request, read, monotonicNow(), span)
       : this.#startInOrder(key, call, request, read, span);
     return await (span ? span.around(result) : result);
   }
@@ -174,7 +175,7 @@ export class Transport {
   }
 
   async #startInOrder<T>(key: string, call: Call, request: HttpRequest, read: Reader<T>, span?: CallSpan): Promise<T> {
-    const startedAt = performance.now();
+    const startedAt = monotonicNow();
     if (!this.#order.tryEnter(key, call)) {
       const shared = await this.#order.wait(key, call, Math.min(this.timeoutMs, writeTimeoutMaxMs) * queuedShare);
       if (shared) return read(shared);
@@ -196,16 +197,16 @@ export class Transport {
   async #write<T>(call: Call, request: HttpRequest, read: Reader<T>, calledAt: number, span?: CallSpan): Promise<T> {
     const { headers } = request;
     const deadline = calledAt + Math.min(this.timeoutMs, writeTimeoutMaxMs);
-    const timeoutMs = deadline - performance.now();
+    const timeoutMs = deadline - monotonicNow();
     if (timeoutMs <= 0) throw backlogError();
     let lent: IdempotencyKey | undefined;
     try {
       const isAdmitted = this.#writes.tryEnter(request) || jobEnding.test(call.operation ?? "")
-        || await this.#writes.wait(request, timeoutMs * queuedShare, call.signal) && performance.now() < deadline;
+        || await this.#writes.wait(request, timeoutMs * queuedShare, call.signal) && monotonicNow() < deadline;
       if (!isAdmitted) throw backlogError();
       lent = this.#idleKeys.pop() ?? { key: randomUuid(), sequence: 0 };
       [headers["Idempotency-Key"], headers[sequenceHeader]] = [lent.key, `${++lent.sequence}`];
-      const startedAt = performance.now();
+      const startedAt = monotonicNow();
       const result = await this.#retry(call, request, read, deadline, span);
       this.#writes.noteSuccess(startedAt);
       return result;
@@ -227,13 +228,13 @@ export class Transport {
     let takeovers = call.takeovers ?? this.takeovers;
     let wasSent = false;
     let budget = this.#isNewWork(call) ? this.#budget : undefined;
-    const lastStartAt = deadline - (deadline - performance.now()) * (1 - queuedShare);
+    const lastStartAt = deadline - (deadline - monotonicNow()) * (1 - queuedShare);
     let throttled: KvError | undefined;
     for (;;) {
       const { mayHaveApplied, failures } = attempts;
       // The budget does not delay a call that rides out a failover, or that must learn its outcome.
       if (wasSent && (!throttled || mayHaveApplied)) budget = undefined;
-      if (budget && !budget.tryEnter() && !await budget.wait(lastStartAt - performance.now(), signal))
+      if (budget && !budget.tryEnter() && !await budget.wait(lastStartAt - monotonicNow(), signal))
         throw throttled ?? backlogError();
       let endpoint: Endpoint | undefined;
       let leader: Endpoint | undefined;
@@ -242,7 +243,7 @@ export class Transport {
         signal?.throwIfAborted();
         if (signIn) token = signIn.token ?? await signIn.wait(deadline, signal);
         // A pause or a slow sign-in can outlast the time for which the nodes remember an earlier attempt.
-        if (mayHaveApplied && performance.now() >= deadline) {
+        if (mayHaveApplied && monotonicNow() >= deadline) {
           const detail = "The request's time limit passed before it could be retried.";
           throw new KvError({ code: "DEADLINE_EXCEEDED", detail });
         }
@@ -259,7 +260,7 @@ export class Transport {
         span?.attempt(endpoint);
         if (token) request.headers.Authorization = `Bearer ${token}`;
         this.#discovery.mark(request.headers);
-        const limitMs = Math.min(waitMs + attemptMs * attempts.patience, deadline - performance.now());
+        const limitMs = Math.min(waitMs + attemptMs * attempts.patience, deadline - monotonicNow());
         const result = await this.#attempt(sender, call, request, leader ? limitMs * leaderShare : limitMs, read);
         budget?.leave();
         return result;
@@ -292,9 +293,9 @@ export class Transport {
         if (endpoint && error.status !== 401 && takeovers === this.takeovers) this.failOver(endpoint, error);
         const final = attempts.finalError(error, this.endpoints.count);
         if (final) throw final;
-        const requiredMs = attempts.requiredDelayMs(error, endpoint, this.endpoints.count, performance.now());
+        const requiredMs = attempts.requiredDelayMs(error, endpoint, this.endpoints.count, monotonicNow());
         const delayMs = Math.min(requiredMs, call.delayMaxMs ?? Infinity) + backoff(failures);
-        if (performance.now() + delayMs >= deadline) throw withRefusal(error, attempts.refusal);
+        if (monotonicNow() + delayMs >= deadline) throw withRefusal(error, attempts.refusal);
         // A write that needs a retry may wait for an unavailable group, and must not hold up those to other groups.
         // A throttled write keeps its turn, because another write would only add to the load.
         if (!throttled) this.#writes.stepAside(request);

@@ -2,6 +2,7 @@ import { hasCode, isTransient, KvError } from "./error.js";
 import { finishCall, operationOf, type Job, type JobJson, type RetryOptions } from "./job.js";
 import { leaseNow } from "./lease-clock.js";
 import { Lease, type LeaseOptions } from "./lease.js";
+import { monotonicNow } from "./real-time.js";
 import { linkedController } from "./signals.js";
 import { nextWait, sleep } from "./time.js";
 import type { Transport } from "./transport.js";
@@ -54,7 +55,7 @@ export class Worker<J extends Job> {
 
   async take(options: ClaimOptions, retries: RetryOptions = {}): Promise<J | undefined> {
     const { signal, ttlMs, keyspaceLocks = this.#transport.lockNames.isScopedByClient } = options;
-    const deadline = performance.now() + (options.waitMs ?? Infinity);
+    const deadline = monotonicNow() + (options.waitMs ?? Infinity);
     for (let losses = 0; ;) {
       const [sentAt, waitMs] = [leaseNow(), nextWait(deadline, pollMs)];
       const call = { body: { ...retries, ttlMs, keyspaceLocks, waitMs }, waitMs, signal, finishesAttempt: true };
@@ -71,8 +72,8 @@ export class Worker<J extends Job> {
 
       if (!json) {
         await this.#idle(deadline - pollMs, signal);
-        if (performance.now() >= deadline) return undefined;
-      } else if (++losses >= lossesMax && performance.now() >= deadline) {
+        if (monotonicNow() >= deadline) return undefined;
+      } else if (++losses >= lossesMax && monotonicNow() >= deadline) {
         const detail = "Each lease expired before its job arrived. Use a longer TTL.";
         throw new KvError({ code: "DEADLINE_EXCEEDED", detail });
       }
@@ -105,7 +106,7 @@ export class Worker<J extends Job> {
 
   /** Returns when a job may be available, or at the deadline. */
   async #idle(deadline: number, signal: AbortSignal | undefined): Promise<void> {
-    while (performance.now() < deadline) {
+    while (monotonicNow() < deadline) {
       const waitMs = nextWait(deadline, idlePollMs);
       const call = { query: { waitMs }, waitMs, signal };
       if ((await this.send<{ available: boolean }>("wait", "GET", "/wait", call)).available) return;

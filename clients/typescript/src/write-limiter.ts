@@ -1,3 +1,4 @@
+import { monotonicNow } from "./real-time.js";
 import { startNetworkTimer, waitFor } from "./time.js";
 
 /** The limit for a nearby cluster. */
@@ -70,7 +71,7 @@ export class WriteLimiter {
     this.#stopTimer?.();
     this.#stopTimer = undefined;
 
-    const now = performance.now();
+    const now = monotonicNow();
     if (now - startedAt > this.#roundTripMs && now - this.#measuredAt < roundTripKeptMs) return;
     this.#roundTripMs = now - startedAt;
     this.#measuredAt = now;

@@ -1,3 +1,4 @@
+import "./virtual-time.js";
 import { once } from "node:events";
 import { Client, type ClientOptions } from "@kvstore/client";
 import { afterEach, expect, inject, test, vi } from "vitest";
@@ -65,12 +66,6 @@ test("calls in sequence are never batched", async () => {
   const kv = relay.connect();
   for (const count of [1n, 2n, 3n]) expect(await kv.increment("key")).toBe(count);
   expect(relay.batches).toEqual([]);
-});
-
-test("an application's fake timers do not hold back a batch", async () => {
-  const kv = new Client(inject("endpoint"), { batching: true });
-  vi.useFakeTimers();
-  expect(await Promise.all(range(3).map(key => kv.get(`fake-timers/${key}`)))).toHaveLength(3);
 });
 
 test.for(seeds)("keys and values of any size stay within the limits of a batch (seed %i)", async seed => {

@@ -1,3 +1,4 @@
+import "./virtual-time.js";
 import { createServer, type ServerResponse } from "node:http";
 import { Client } from "@kvstore/client";
 import { afterEach, expect, test, vi } from "vitest";

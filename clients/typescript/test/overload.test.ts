@@ -1,3 +1,4 @@
+import "./virtual-time.js";
 import os from "node:os";
 import { Client, type ClientOptions, type KvError } from "@kvstore/client";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";

@@ -1,4 +1,5 @@
 // The lease clock is shared by the whole process, so this test needs a file of its own.
+import "./virtual-time.js";
 import os from "node:os";
 import { setImmediate } from "node:timers/promises";
 import { Client } from "@kvstore/client";

@@ -2,6 +2,7 @@ import type { ByteStream, Cancel, HttpRequest, Reply, Sender } from "../connecto
 import type { Endpoint } from "../endpoints.js";
 import type { KvError } from "../error.js";
 import { isThrottling, isUnsent, nodeError } from "../failures.js";
+import { monotonicNow } from "../real-time.js";
 import { startTimer } from "../time.js";
 import {
   batchBytesMax, encodeItems, FrameReader, itemsMax, mediaType, sharedHeaders, type Frame, type Item,
@@ -71,7 +72,7 @@ export class Batch {
     if (!this.#waiting.delete(member)) return;
 
     // A proxy that buffers the response makes every call wait for the slowest one.
-    const mayBeBuffered = cause === "timeout" && this.#isSilent && performance.now() - this.#sentAt >= silenceMinMs;
+    const mayBeBuffered = cause === "timeout" && this.#isSilent && monotonicNow() - this.#sentAt >= silenceMinMs;
     if (mayBeBuffered) this.#suspension.start();
     if (this.#waiting.size === 0) this.#cancel?.();
   }
@@ -89,7 +90,7 @@ export class Batch {
     }
 
     this.#unanswered = members;
-    this.#sentAt = performance.now();
+    this.#sentAt = monotonicNow();
     this.#isSilent = true;
     const body = encodeItems(members.map(member => member.item));
     const request = { endpoint: this.#endpoint, method: "POST", target, headers: this.#headers, body, isStream: true };

@@ -1,13 +1,11 @@
 import type { Cancel, HttpRequest, Reply, Sender } from "../connector.js";
 import type { Endpoint } from "../endpoints.js";
-import { builtin, environmentVariable } from "../platform.js";
+import { environmentVariable } from "../platform.js";
+import { afterThisTurn } from "../real-time.js";
 import type { Call } from "../wire.js";
 import { Batch } from "./batch.js";
 import { itemOf } from "./format.js";
 import { Suspension } from "./suspension.js";
-
-/** The original function, because the fake timers of an application's tests would hold back its calls. */
-const afterThisTurn = builtin("node:timers")?.setImmediate as typeof setImmediate;
 
 /** Returns the default of the option `batching`. */
 export function batchesByDefault(): boolean {

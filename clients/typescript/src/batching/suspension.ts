@@ -1,3 +1,5 @@
+import { monotonicNow } from "../real-time.js";
+
 const suspendedForMs = 60_000;
 /** A restart or a dropped idle connection breaks one batch or two. A proxy that drops batches breaks all. */
 const breaksMax = 3;
@@ -9,12 +11,12 @@ export class Suspension {
   #lastBreakAt = -Infinity;
 
   get isActive(): boolean {
-    if (this.#endsAt !== undefined && performance.now() >= this.#endsAt) this.#endsAt = undefined;
+    if (this.#endsAt !== undefined && monotonicNow() >= this.#endsAt) this.#endsAt = undefined;
     return this.#endsAt !== undefined;
   }
 
   start(): void {
-    this.#endsAt = performance.now() + suspendedForMs;
+    this.#endsAt = monotonicNow() + suspendedForMs;
   }
 
   noteComplete(): void {
@@ -24,7 +26,7 @@ export class Suspension {
   /** Counts a broken response. Batches that were in flight together count once, because they share their cause. */
   noteBroken(sentAt: number): void {
     if (sentAt < this.#lastBreakAt) return;
-    this.#lastBreakAt = performance.now();
+    this.#lastBreakAt = monotonicNow();
     if (++this.#breaks >= breaksMax) this.start();
   }
 }
