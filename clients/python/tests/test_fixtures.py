@@ -1,8 +1,11 @@
 import os
 import select
 import signal
+import socket
 from collections.abc import Callable
+from contextlib import nullcontext
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -24,6 +27,19 @@ def test_a_node_that_cannot_start_names_the_cause() -> None:
         TemporaryNode("no-such-program")
     with pytest.raises(RuntimeError, match=r"(?s)has exited.*NoSuchSetting"):
         TemporaryNode(settings={"NoSuchSetting": 1})
+
+
+@pytest.mark.parametrize("port", range(3), ids=["client", "peer", "http"])
+def test_a_node_whose_port_is_taken_starts_again(port: int) -> None:
+    listeners = [socket.create_server(("127.0.0.1", 0)) for _ in range(6)]
+    probes = [nullcontext(each) if number == port else each for number, each in enumerate(listeners)]
+    with (
+        listeners[port],
+        mock.patch("socket.create_server", side_effect=probes) as create_server,
+        TemporaryNode(timeout=150) as node,
+        kvstore.Client(node.connection_string) as client,
+    ):
+        assert (client.increment("runs"), create_server.call_count) == (1, 6)
 
 
 @pytest.mark.skipif("KVCTL" not in os.environ, reason="KVCTL must name the program kvctl.")

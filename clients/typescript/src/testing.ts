@@ -34,6 +34,9 @@ const smallNode = {
   ElectionTimeoutMaxMilliseconds: 150, WalSegmentMebibytes: 4, DiskReserveMebibytes: 1, RecordMemoryMebibytes: 64,
 };
 
+/** The errors of Linux, macOS and Windows for a port that another socket has. */
+const portTaken = /address already in use|only one usage of each socket address/i;
+
 /**
  * Runs the server until its input is closed, and then deletes the directory. The input is also closed when the test
  * process is killed, which no handler inside that process could notice.
@@ -96,7 +99,7 @@ export class TemporaryNode implements AsyncDisposable {
       const problem = node.#hasExited ? "exited during its start" : `was not ready within ${node.#timeoutMs} ms`;
       await node.stop();
       // Another process can take a port before the node has bound it.
-      if (attempt < 3 && /already in use/i.test(node.log)) continue;
+      if (attempt < 3 && portTaken.test(node.log)) continue;
       throw new Error(`The node ${problem}. KVSTORE_SERVER must name the program KvStore.Server.\n${node.log}`);
     }
   }

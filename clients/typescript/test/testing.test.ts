@@ -1,11 +1,12 @@
 import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { Client } from "@kvstore/client";
 import { startNode } from "@kvstore/client/testing";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 
 const timeoutMs = 150_000;
 let directory: string;
@@ -53,6 +54,20 @@ test.runIf(process.env.KVCTL)("a node needs only kvctl on the PATH", async () =>
   symlinkSync(process.env.KVCTL ?? "", join(directory, "kvctl"));
   const node = await startNode({ timeoutMs });
   expect(await (await node.createClient()).count()).toBe(0);
+  await node.stop();
+});
+
+test("a node whose port is taken starts again", async () => {
+  // The first listener that has found a free port keeps it.
+  const close = vi.spyOn(Server.prototype, "close").mockImplementationOnce(function (this: Server) {
+    onTestFinished(() => void this.close());
+    process.nextTick(() => this.emit("close"));
+    return this;
+  });
+  onTestFinished(() => close.mockRestore());
+
+  const node = await startNode({ timeoutMs });
+  expect([await (await node.createClient()).count(), close.mock.calls.length]).toEqual([0, 6]);
   await node.stop();
 });
 

@@ -2,6 +2,7 @@
 
 import http.client
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -19,6 +20,8 @@ from ._blocking import Client
 from ._errors import KvError
 
 _SUPERVISOR = [sys.executable, "-I", str(Path(__file__).with_name("_supervisor.py"))]
+# The errors of Linux, macOS and Windows for a port that another socket has.
+_PORT_TAKEN = re.compile("address already in use|only one usage of each socket address", re.IGNORECASE)
 _SETTINGS = {
     "ReplicaLoops": 1,
     "WalSegmentMebibytes": 4,
@@ -52,7 +55,7 @@ class TemporaryNode:
                 """The URL of the node."""
                 break
             except RuntimeError as error:
-                if is_last or "in use" not in str(error):
+                if is_last or not _PORT_TAKEN.search(str(error)):
                     raise
         self.connection_string = f"{self.endpoint};Timeout={timeout}s"
         """The connection string of the keyspace "default"."""
