@@ -93,6 +93,16 @@ def test_a_late_answer_replaces_the_addresses(dns: FaultyDns, connect: Callable[
     assert count() == 0
 
 
+def test_an_address_that_drops_packets_does_not_hold_up_the_next(
+    dns: FaultyDns, connect: Callable[..., Count], url: str
+) -> None:
+    silent = ("127.0.0.2", int(url.rpartition(":")[2]))
+    dns.addresses = ["127.0.0.2", "127.0.0.1"]
+    # A listener whose backlog is full ignores further connections.
+    with socket.create_server(silent, backlog=0), socket.create_connection(silent):
+        assert connect("kv.test")() == 0
+
+
 def test_all_endpoints_are_looked_up_before_a_failover(dns: FaultyDns, connect: Callable[..., Count]) -> None:
     assert connect("first.test", "second.test")() == 0
     dns.finish_lookups()

@@ -10,9 +10,9 @@ from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any, TypeVar, cast
 
-from . import _clock
+from . import _clock, _timers
 from ._batcher import Batcher
-from ._dialing import dial_staggered
+from ._dialing import dial_async
 from ._key_order import KeyOrder
 from ._pool import Connection, Pool
 from ._retry_budget import RetryBudget
@@ -50,11 +50,11 @@ class AsyncioRuntime(Runtime):
     ) -> Connection:
         connecting = self._open(host, addresses, tls)
         if not isinstance(asyncio.current_task(), _ProtectedTask):
-            async with asyncio.timeout(_clock.until(deadline)):
+            async with _timers.timeout(_clock.until(deadline)):
                 return await connecting
-        # `asyncio.timeout` works by cancelling its task, which a protected task ignores.
+        # A timeout works by cancelling its task, which a protected task ignores.
         task = self._keep(_ProtectedTask(connecting))
-        await asyncio.wait([task], timeout=_clock.until(deadline))
+        await _timers.wait_for_any([task], _clock.until(deadline))
         if asyncio.Task.cancel(task):
             raise TimeoutError
         return task.result()
@@ -72,7 +72,7 @@ class AsyncioRuntime(Runtime):
             await finished.wait(seconds)
 
     async def sleep(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
+        await _Signal().wait(seconds)
 
     def signal(self) -> Signal:
         return _Signal()
@@ -91,7 +91,7 @@ class AsyncioRuntime(Runtime):
         await asyncio.sleep(0)
 
     async def _open(self, host: str, addresses: list[Address], tls: ssl.SSLContext | None) -> Connection:
-        connected, name = await dial_staggered(addresses), host if tls else None
+        connected, name = await dial_async(addresses), host if tls else None
         return (await self._loop.create_connection(_Connection, sock=connected, ssl=tls, server_hostname=name))[1]
 
     def _keep(self, task: asyncio.Task[T]) -> asyncio.Task[T]:
@@ -151,7 +151,7 @@ class _Signal(Signal):
             if self._waiter:
                 raise RuntimeError("Another task is already waiting for this watch.")
             loop = asyncio.get_running_loop()
-            self._waiter, timer = loop.create_future(), loop.call_later(seconds, self._wake)
+            self._waiter, timer = loop.create_future(), _timers.Timer(loop, seconds, self._wake)
             try:
                 await self._waiter
             finally:
@@ -187,7 +187,7 @@ class _Connection(Connection, asyncio.BufferedProtocol):
         self._expires_at = 0.0
         """The reader's deadline on the clock of the event loop."""
         self._timer_due_at = math.inf
-        self._timer: asyncio.TimerHandle | None = None
+        self._timer: _timers.Timer | None = None
         """It stays set between requests and moves on when it fires, which is cheaper than a timer for each request."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -216,7 +216,7 @@ class _Connection(Connection, asyncio.BufferedProtocol):
         if not self._chunks:
             if not self._transport.is_closing():
                 self._transport.resume_reading()
-            self._expires_at = self._loop.time() + _clock.until(deadline)
+            self._expires_at = _timers.now(self._loop) + _clock.until(deadline)
             if self._expires_at < self._timer_due_at:
                 self._start_timer()
             self._reader = self._loop.create_future()
@@ -246,9 +246,7 @@ class _Connection(Connection, asyncio.BufferedProtocol):
 
     def _start_timer(self) -> None:
         self._stop_timer()
-        # The timer must not keep the context variables of the request that happened to start it.
-        context = contextvars.Context()
-        self._timer = self._loop.call_at(self._expires_at, self._check_deadline, context=context)
+        self._timer = _timers.Timer(self._loop, self._expires_at - _timers.now(self._loop), self._check_deadline)
         self._timer_due_at = self._expires_at
 
     def _stop_timer(self) -> None:

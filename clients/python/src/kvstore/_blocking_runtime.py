@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any, TypeVar
 
 from . import _clock
-from ._dialing import dial_in_turn
+from ._dialing import dial_blocking
 from ._pool import Connection
 from ._runtime import Address, Runtime, Signal, run
 
@@ -99,8 +99,9 @@ class _Connection(Connection):
     def __init__(self, host: str, addresses: list[Address], tls: ssl.SSLContext | None, deadline: float) -> None:
         super().__init__()
         self._closing = threading.RLock()
-        self._socket = dial_in_turn(addresses, _socket_timeout(deadline))
+        self._socket = dial_blocking(addresses, deadline)
         try:
+            self._socket.settimeout(_socket_timeout(deadline))
             self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if tls:
                 self._socket = tls.wrap_socket(self._socket, server_hostname=host, do_handshake_on_connect=False)

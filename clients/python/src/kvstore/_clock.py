@@ -1,6 +1,13 @@
 import math
 import sys
 import time
+from collections.abc import Callable
+from importlib.machinery import ModuleSpec
+from importlib.util import module_from_spec
+from typing import cast
+
+monotonic: Callable[[], float] = module_from_spec(cast(ModuleSpec, time.__spec__)).monotonic
+"""`time.monotonic` from a second instance of its module, because freezegun replaces every reference to the first."""
 
 
 def now() -> float:
@@ -9,7 +16,7 @@ def now() -> float:
         return time.clock_gettime(time.CLOCK_BOOTTIME)
     if sys.platform == "darwin":
         return time.clock_gettime(time.CLOCK_MONOTONIC)
-    return time.monotonic()
+    return monotonic()
 
 
 def after(seconds: float | None) -> float:

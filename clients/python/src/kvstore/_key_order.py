@@ -3,9 +3,10 @@ import json
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
-from . import _clock
+from . import _clock, _timers
 from ._call import Call
 from ._errors import KvError
 from ._json import dumps
@@ -80,7 +81,7 @@ class KeyOrder:
     async def _wait(self, key: str, line: _Line, waiter: _Waiter, seconds: float, send: Send) -> Reply | None:
         _prepare_sharing(waiter)
         line.waiting.append(waiter)
-        timer = self._loop.call_later(seconds, _time_out, waiter)
+        timer = _timers.Timer(self._loop, seconds, partial(_time_out, waiter))
         try:
             return await waiter.turn
         except asyncio.CancelledError:

@@ -2,6 +2,7 @@ import asyncio
 import math
 from collections import OrderedDict
 
+from . import _timers
 from ._runtime import Signal
 
 _LIMIT_MIN = 16
@@ -30,7 +31,7 @@ class RetryBudget:
         self._held = 0
         """The slots of refused attempts."""
         self._quiet_at = -math.inf
-        self._quiet_timer: asyncio.TimerHandle | None = None
+        self._quiet_timer: _timers.Timer | None = None
 
     def try_enter(self) -> bool:
         """Returns whether the attempt may start at once. If so, the caller must call `leave`."""
@@ -72,9 +73,9 @@ class RetryBudget:
         # The refusals that arrive during one hold have the same cause, so only the first lowers the limit.
         if not self._held:
             self._limit = max(min(self._limit, self._in_flight) / 2, _LIMIT_MIN)
-            self._loop.call_later(min(retry_after, _HOLD_MAX), self._release_held)
+            _timers.Timer(self._loop, min(retry_after, _HOLD_MAX), self._release_held)
         self._held += 1
-        self._quiet_at = self._loop.time() + min(retry_after, _QUIET_TIME) + _QUIET_TIME
+        self._quiet_at = _timers.now(self._loop) + min(retry_after, _QUIET_TIME) + _QUIET_TIME
 
     def _release_held(self) -> None:
         self._held = 0
@@ -84,7 +85,7 @@ class RetryBudget:
         return self._in_flight + self._held + 1 <= self._limit
 
     def _is_quiet(self) -> bool:
-        return self._loop.time() >= self._quiet_at
+        return _timers.now(self._loop) >= self._quiet_at
 
     def _admit(self) -> None:
         while self._waiting and self._has_room():
@@ -92,7 +93,7 @@ class RetryBudget:
             self._in_flight += 1
             turn.set()
         if self._waiting and not self._quiet_timer:
-            self._quiet_timer = self._loop.call_later(_QUIET_TIME, self._raise_limit_if_quiet)
+            self._quiet_timer = _timers.Timer(self._loop, _QUIET_TIME, self._raise_limit_if_quiet)
 
     def _raise_limit_if_quiet(self) -> None:
         self._quiet_timer = None

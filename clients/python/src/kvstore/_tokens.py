@@ -7,7 +7,7 @@ import json
 import time
 from pathlib import Path
 
-from . import _clock
+from . import _clock, _timers
 from ._errors import KvError
 from ._process import log
 from ._secret_files import read_secret
@@ -45,7 +45,17 @@ class TokenSource:
         if isinstance(self._source, Path):
             return read_secret(self._source)
         token = self._source()
-        return await asyncio.wait_for(token, _PROVIDER_WAIT) if inspect.isawaitable(token) else token
+        if not inspect.isawaitable(token):
+            return token
+
+        # The caller can be a protected task, which a timeout cannot cancel.
+        pending = asyncio.ensure_future(token, loop=asyncio.get_running_loop())
+        try:
+            if not await _timers.wait_for_any([pending], _PROVIDER_WAIT):
+                raise TimeoutError
+            return pending.result()
+        finally:
+            pending.cancel()
 
 
 def awaits_new_token(error: KvError) -> bool:

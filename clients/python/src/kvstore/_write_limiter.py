@@ -2,7 +2,9 @@ import asyncio
 import math
 import sys
 from collections import OrderedDict
+from functools import partial
 
+from . import _timers
 from ._runtime import Signal
 
 _LIMIT_MIN = 256
@@ -40,7 +42,7 @@ class WriteLimiter:
         self._limit_max = max(_LIMIT_MIN, int(min(_LIMIT_MAX, _open_files_max() / 2)))
         self._round_trip = math.inf
         self._measured_at = self._succeeded_at = -math.inf
-        self._stall: asyncio.TimerHandle | None = None
+        self._stall: _timers.Timer | None = None
 
     def try_enter(self, turn: Signal) -> bool:
         """Returns whether the write may start at once. The caller must call `leave` in any case."""
@@ -69,7 +71,7 @@ class WriteLimiter:
 
     def note_success(self, seconds: float) -> None:
         """Adapts the limit to the duration of a write's last attempt. The write's `leave` then admits others."""
-        now = self._succeeded_at = self._loop.time()
+        now = self._succeeded_at = _timers.now(self._loop)
         if seconds < self._round_trip or now >= self._measured_at + _ROUND_TRIP_AGE_MAX:
             self._round_trip, self._measured_at = seconds, now
             self._limit = min(max(int(seconds * _RATE), _LIMIT_MIN), self._limit_max)
@@ -87,10 +89,11 @@ class WriteLimiter:
             self._running.add(turn)
             turn.set()
         if self._waiting and not self._stall:
-            self._watch_for_stall(self._loop.time())
+            self._watch_for_stall(_timers.now(self._loop))
 
     def _watch_for_stall(self, since: float) -> None:
-        self._stall = self._loop.call_at(since + _STALL_TIME, self._check_for_stall, since)
+        seconds = since + _STALL_TIME - _timers.now(self._loop)
+        self._stall = _timers.Timer(self._loop, seconds, partial(self._check_for_stall, since))
 
     def _check_for_stall(self, since: float) -> None:
         self._stall = None
