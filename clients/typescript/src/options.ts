@@ -46,7 +46,7 @@ export interface ClientOptions {
   /**
    * Whether concurrent calls on single keys, and transactions, share requests. Each call keeps its own result, timeout
    * and retries. The default is true, unless the environment variable `KVSTORE_BATCHING` is `off`. Calls through
-   * `fetch` or `node:http` are never batched. The client uses `node:http` on Bun and Deno, and while a tool hooks it.
+   * `fetch` are never batched.
    */
   batching?: boolean;
   /**

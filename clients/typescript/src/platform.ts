@@ -2,11 +2,8 @@
 interface Builtins {
   "node:buffer": typeof import("node:buffer");
   "node:crypto": Pick<Crypto, "randomUUID">;
-  "node:diagnostics_channel": typeof import("node:diagnostics_channel");
   "node:dns": typeof import("node:dns");
   "node:fs": typeof import("node:fs");
-  "node:http": typeof import("node:http");
-  "node:https": typeof import("node:https");
   "node:net": typeof import("node:net");
   "node:os": typeof import("node:os");
   "node:perf_hooks": typeof import("node:perf_hooks");

@@ -13,8 +13,8 @@ import { builtin } from "./platform.js";
 import { readTlsFiles } from "./tls-files.js";
 
 /**
- * Sends requests over the sockets of Node.js. It speaks HTTP/1.1 itself, because `node:http` needs three times the CPU
- * time of the socket for a small request, and `fetch` needs even more.
+ * Sends requests over the sockets of Node.js. It speaks HTTP/1.1 itself, because a get needs a third more CPU time
+ * with `undici`, and even more with `node:http` or `fetch`.
  */
 export class SocketConnector implements Connector {
   readonly #net: typeof Net;

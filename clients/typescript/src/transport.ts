@@ -15,7 +15,6 @@ import { isVerdict, Leaders } from "./leaders.js";
 import { LockNames } from "./lock-names.js";
 import { monotonicNow } from "./real-time.js";
 import { release } from "./release.js";
-import { NodeConnector } from "./node-connector.js";
 import type { ClientOptions } from "./options.js";
 import { isFromNode } from "./origin.js";
 import { builtin, randomUuid } from "./platform.js";
@@ -23,6 +22,7 @@ import { KeyPrefix } from "./prefix.js";
 import { RetryBudget } from "./retry-budget.js";
 import { SignIn } from "./sign-in.js";
 import { linkedController, onAbort } from "./signals.js";
+import { SocketConnector } from "./socket-connector.js";
 import { backoff, sleep, startNetworkTimer } from "./time.js";
 import { tokenSource } from "./token-source.js";
 import { CallSpan } from "./tracing.js";
@@ -64,7 +64,6 @@ export class Transport {
   readonly prefix: KeyPrefix;
   readonly #options: ClientOptions;
   readonly #connector: Connector;
-  readonly #node: NodeConnector | undefined;
   readonly #batcher: Batcher | undefined;
   readonly #signIn: SignIn | undefined;
   readonly #discovery: Discovery;
@@ -89,13 +88,13 @@ export class Transport {
     this.#leaders = new Leaders(this.endpoints, this.keyspace);
     this.#order = new KeyOrder(this.keyspace,
       (call, startedAt) => this.#start(call, this.#requestOf(call), reply => reply, startedAt));
-    const [http, https] = options.fetch ? [] : [builtin("node:http"), builtin("node:https")];
-    const node = this.#node = http && https && new NodeConnector(http, https, this.endpoints.given, options);
-    this.#connector = node ?? new FetchConnector(options);
-    const batches = node?.sockets && (options.batching ?? batchesByDefault());
-    this.#batcher = batches ? new Batcher(node.sockets, this.keyspace) : undefined;
+    const [net, tls] = options.fetch ? [] : [builtin("node:net"), builtin("node:tls")];
+    const sockets = net && tls && new SocketConnector(net, tls, this.endpoints.given, options);
+    this.#connector = sockets ?? new FetchConnector(options);
+    const batches = sockets && (options.batching ?? batchesByDefault());
+    this.#batcher = batches ? new Batcher(sockets, this.keyspace) : undefined;
     // An application's fetch can be a mock or a proxy, which expects only the given endpoints.
-    this.#discovery = new Discovery(this.endpoints, !!node && options.spread !== false, async endpoint => {
+    this.#discovery = new Discovery(this.endpoints, !!sockets && options.spread !== false, async endpoint => {
       // A slow first lookup would make a new node appear unreachable.
       if (endpoint) await this.#connector.prefetch?.(endpoint);
       return await this.send({ method: "GET", path: "nodes", endpoint }, reply => reply);
@@ -254,7 +253,7 @@ export class Transport {
         if (known !== this.endpoints.current) leader = known;
         endpoint = request.endpoint = call.endpoint ?? leader ?? this.endpoints.current;
         // Unless it was throttled, a retry travels alone, so that whatever has failed its batch cannot fail it again.
-        const mayShare = (!wasSent || throttled) && this.#node?.usesSockets;
+        const mayShare = !wasSent || throttled;
         const sender = mayShare && this.#batcher?.covers(call) ? this.#batcher : this.#connector;
         wasSent = true;
         span?.attempt(endpoint);
@@ -317,7 +316,7 @@ export class Transport {
     const { isChoosing, lacksCluster } = this.#discovery;
     if (!(isChoosing || lacksCluster) || call.path === "nodes" || call.path === "tokens") return false;
     // The mock of a single endpoint expects only the application's requests.
-    return isChoosing || mayWriteWith(call) && !!this.#node?.usesSockets;
+    return isChoosing || mayWriteWith(call) && this.#connector instanceof SocketConnector;
   }
 
   /** Lets the current node forward the calls of a leader at which an attempt has failed. */

@@ -1,8 +1,10 @@
+import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { createServer as createHttpServer, type ServerResponse } from "node:http";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
+import { promisify } from "node:util";
 import { Client, type ClientOptions } from "@kvstore/client";
 import { expect, onTestFinished, test } from "vitest";
 import { createCertificate } from "./certificate.js";
@@ -116,6 +118,17 @@ test("TLS names the host, and sends nothing to a server whose certificate is not
   expect((await server.connect("https://localhost", { authorityFile: file }).get("a"))?.text).toBe("value");
   expect(server.requests).toEqual([expect.stringContaining(`\r\nHost: localhost:${server.port}\r\n`)]);
   expect(server.sockets.at(-1) as TLSSocket).toMatchObject({ servername: "localhost" });
+});
+
+test("the proxy of the environment gets no requests", async () => {
+  const [proxy, server] = [await RawServer.start([]), await RawServer.start([entry("direct")])];
+  const url = `http://127.0.0.1:${proxy.port}`;
+  const env = { ...process.env, NODE_USE_ENV_PROXY: "1", HTTP_PROXY: url, http_proxy: url, NO_PROXY: "", no_proxy: "" };
+  const { stdout } = await promisify(execFile)(process.execPath, ["--eval", `
+    new (require("@kvstore/client").Client)("http://127.0.0.1:${server.port}", { attemptTimeoutMs: 60_000 })
+      .get("a").then(entry => process.stdout.write(entry.text));`,
+  ], { cwd: import.meta.dirname, env });
+  expect([stdout, proxy.sockets]).toEqual(["direct", []]);
 });
 
 test("an option cannot add headers to a request", async () => {
