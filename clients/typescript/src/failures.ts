@@ -76,7 +76,9 @@ export function foreignReplyError({ endpoint, status }: Reply, mayWrite: boolean
 
 /** Whether a socket's error proves that no byte of the request was sent. */
 export function isUnsent(error: unknown): boolean {
-  return unsent.test(`${(error as { code?: string } | undefined)?.code}`);
+  const { code, syscall, errors } = (error ?? {}) as { code?: string; syscall?: string; errors?: unknown[] };
+  // A name with several addresses has an error for each of them.
+  return errors?.length ? errors.every(isUnsent) : syscall === "connect" || unsent.test(`${code}`);
 }
 
 /** Returns the error for an attempt that received no complete reply. */

@@ -13,6 +13,12 @@ import { builtin } from "./platform.js";
 import { readTlsFiles } from "./tls-files.js";
 
 /**
+ * How long an address of a name is awaited before the next one is tried (Happy Eyeballs, RFC 8305). Node.js then
+ * abandons the earlier attempt, so the usual 250 ms would be too short for a distant cluster.
+ */
+const addressWaitMinMs = 500;
+
+/**
  * Sends requests over the sockets of Node.js. It speaks HTTP/1.1 itself, because a get needs a third more CPU time
  * with `undici`, and even more with `node:http` or `fetch`.
  */
@@ -86,7 +92,10 @@ export class SocketConnector implements Connector {
 
   /** No TLS session is resumed, because it would keep the identity of a certificate that has been replaced. */
   #connect({ isSecure, hostname, port }: Endpoint): Net.Socket {
-    const address = { host: hostname, port, lookup: this.#hosts?.lookup };
+    const address = {
+      host: hostname, port, lookup: this.#hosts?.lookup, autoSelectFamily: true,
+      autoSelectFamilyAttemptTimeout: Math.max(this.#net.getDefaultAutoSelectFamilyAttemptTimeout(), addressWaitMinMs),
+    };
     if (!isSecure) return this.#net.connect(address);
 
     const servername = this.#net.isIP(hostname) ? undefined : hostname;
