@@ -2,14 +2,34 @@
 // timers of an application's tests, no call would be retried or time out, and no lease would be renewed.
 import { builtin } from "./platform.js";
 
-const timers = builtin("node:timers") ?? globalThis;
+type Timers = Pick<typeof globalThis, "setTimeout" | "clearTimeout">
+  & { setImmediate: (callback: () => void) => unknown };
+
 const monotonicClock = builtin("node:perf_hooks")?.performance ?? globalThis.performance;
 const wallClock = original(globalThis, "Date");
+let keptTimers: Timers | undefined;
+realTimers();
 
-export const realSetTimeout = original(timers, "setTimeout");
-export const realClearTimeout = original(timers, "clearTimeout");
+/** Returns the functions that were found when this module was loaded, or else the first ones that are not mocks. */
+export function realTimers(): Timers {
+  if (keptTimers) return keptTimers;
+
+  const owner = builtin("node:timers") ?? globalThis;
+  const found = {
+    setTimeout: original(owner, "setTimeout"),
+    clearTimeout: original(owner, "clearTimeout"),
+    setImmediate: original(owner, "setImmediate") ?? original(owner, "setTimeout"),
+  };
+  // The mocks of node:test lack this member of Node's function, and stop working when their test has finished.
+  if (Symbol.for("nodejs.util.promisify.custom") in found.setTimeout) keptTimers = found;
+  return found;
+}
+
 /** Calls back after the current turn of the event loop. */
-export const afterThisTurn: (callback: () => void) => unknown = original(timers, "setImmediate") ?? realSetTimeout;
+export function afterThisTurn(callback: () => void): void {
+  const { setImmediate } = realTimers();
+  setImmediate(callback);
+}
 
 /** Returns the milliseconds of `performance.now`. */
 export function monotonicNow(): number {

@@ -1,4 +1,4 @@
-import { monotonicNow, realClearTimeout, realSetTimeout } from "./real-time.js";
+import { monotonicNow, realTimers } from "./real-time.js";
 import { onAbort } from "./signals.js";
 
 /** Waits for the given time. If the signal is aborted, throws its reason. */
@@ -22,8 +22,9 @@ export async function waitFor<T>(promise: Promise<T> | undefined, milliseconds: 
 
 /** Like `setTimeout`, which would fire at once for a delay that exceeds 32 bits. Returns a function that stops it. */
 export function startTimer(callback: () => void, milliseconds: number): () => void {
-  const timer = realSetTimeout(callback, Math.min(Math.max(Math.ceil(milliseconds), 0), 2 ** 31 - 1));
-  return () => realClearTimeout(timer);
+  const { setTimeout, clearTimeout } = realTimers();
+  const timer = setTimeout(callback, Math.min(Math.max(Math.ceil(milliseconds), 0), 2 ** 31 - 1));
+  return () => clearTimeout(timer);
 }
 
 /**

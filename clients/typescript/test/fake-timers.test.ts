@@ -47,11 +47,14 @@ test.for(orders)("batches and waits finish, and a lock is kept, if the SDK is lo
   await kv.close();
 });
 
-test("a call is retried under the mock timers of node:test", async () => {
+test.for([
+  ["during", "load(); timers.enable();"],
+  ["after", "timers.enable(); load(); timers.reset();"],
+])("a call is retried %s the mock timers of node:test", async ([, setup]) => {
   const { stdout } = await promisify(execFile)(process.execPath, ["--eval", `
-    const { Client } = require("@kvstore/client");
-    require("node:test").mock.timers.enable();
-    new Client("${await startFailingNode()}", { attemptTimeoutMs: 60_000, timeoutMs: 120_000 }).count()
+    const [{ timers }, load] = [require("node:test").mock, () => require("@kvstore/client")];
+    ${setup}
+    new (load().Client)("${await startFailingNode()}", { attemptTimeoutMs: 60_000, timeoutMs: 120_000 }).count()
       .then(count => process.stdout.write(String(count)));`,
   ], { cwd: import.meta.dirname });
   expect(stdout).toBe("7");
