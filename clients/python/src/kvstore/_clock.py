@@ -2,11 +2,9 @@ import math
 import sys
 import time
 from collections.abc import Callable
-from importlib.machinery import ModuleSpec
 from importlib.util import module_from_spec
-from typing import cast
 
-monotonic: Callable[[], float] = module_from_spec(cast(ModuleSpec, time.__spec__)).monotonic
+monotonic: Callable[[], float] = module_from_spec(time.__spec__).monotonic
 """`time.monotonic` from a second instance of its module, because freezegun replaces every reference to the first."""
 
 
