@@ -127,7 +127,7 @@ export class Endpoints {
 function parse(text: string, usesTls: boolean): Endpoint {
   if (text.includes("@")) throw new TypeError("An endpoint must not contain credentials. Set User and Password.");
   const url = (/^[^/]+:\d+\/?$/.test(text) ? `${usesTls ? "https" : "http"}://${text}` : text).replace(/\/$/, "");
-  if (!/^https?:\/\/[^?#]+$/.test(url) || !URL.canParse(url))
+  if (!/^https?:\/\/[^?#]+$/.test(url) || !isUrl(url))
     throw new TypeError(`'${text}' is not a valid endpoint. Expected HOST:PORT, or a URL with http:// or https://.`);
   const { protocol, host, hostname, port, pathname } = new URL(url);
   const isSecure = protocol === "https:";
@@ -135,4 +135,14 @@ function parse(text: string, usesTls: boolean): Endpoint {
     url, isSecure, host, hostname: hostname.replace(/^\[|\]$/g, ""), port: Number(port || (isSecure ? 443 : 80)),
     basePath: pathname.replace(/\/$/, ""),
   };
+}
+
+/** The jsdom environment of Jest 29 has no `URL.canParse`. */
+function isUrl(text: string): boolean {
+  try {
+    new URL(text);
+    return true;
+  } catch {
+    return false;
+  }
 }

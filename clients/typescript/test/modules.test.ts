@@ -12,6 +12,7 @@ test("the package loads as CommonJS without the globals that Jest's jsdom enviro
   const { stdout } = await run("--no-experimental-require-module", "--eval", `
     for (const name of ["TextEncoder", "TextDecoder", "crypto", "fetch", "structuredClone"]) delete globalThis[name];
     delete AbortSignal.any;
+    delete URL.canParse;
     const [{ Client }, { startNode }] = [require("@kvstore/client"), require("@kvstore/client/testing")];
     const kv = new Client(process.env.ENDPOINT, { attemptTimeoutMs: 60_000 });
     kv.put("commonjs", "é").then(() => kv.get("commonjs")).then(entry => console.log(entry.text, typeof startNode));`);
