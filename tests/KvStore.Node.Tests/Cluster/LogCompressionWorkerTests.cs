@@ -57,6 +57,7 @@ public sealed class LogCompressionWorkerTests : IDisposable
     public void The_files_of_an_overwritten_log_are_neither_compressed_nor_pending_while_they_are_young()
     {
         _cluster.Put("a", new string('y', 20_000));
+        _cluster.WaitUntilConverged(_cluster.RangeOf("a").Group);
         Victim.Workers.Stalled = null;
         _cluster.RunFor(Delay / 2);
         Assert.Equal((0, 0L), (CompressedFiles, Victim.Node.CompressionPendingBytes));

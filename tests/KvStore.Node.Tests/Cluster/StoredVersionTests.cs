@@ -131,7 +131,7 @@ public sealed class StoredVersionTests : IDisposable
     {
         _cluster.StopAt(ClusterVersions.Minimum - 1);
         Start(_cluster.Nodes);
-        foreach (var node in _cluster.Nodes) node.Disk.CapacityBytes = node.Disk.UsedBytes + ReserveBytes / 4;
+        foreach (var node in _cluster.Nodes) node.Disk.CapacityBytes = node.Disk.UsedBytes + ReserveBytes * 3 / 4;
 
         WaitUntilRaised();
 

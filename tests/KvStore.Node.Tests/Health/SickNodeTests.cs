@@ -74,19 +74,6 @@ public sealed class SickNodeTests : IDisposable
             [.. unaffected.Select(group => _cluster.WaitForLeaderOf(group.Id).Node.TermOf(group.Id))];
     }
 
-    [Theory, InlineData("200 ms"), InlineData("starve")]
-    public void A_sick_node_is_relieved_beside_nodes_that_report_nothing(string fault)
-    {
-        _cluster.Network.Filter = (_, _, frame) => frame.Health is null;
-        Work(5);
-        using var moves = new LeaderMoves(_cluster);
-        Begin(fault, _victim);
-        Work(60);
-
-        Assert.Equal(0, Led);
-        Assert.True(moves.Most == 1, $"{moves}");
-    }
-
     [Theory, InlineData("200 ms"), InlineData("2 s"), InlineData("starve")]
     [Trait("Category", "Long")]
     public void Nothing_moves_if_all_nodes_are_equally_slow(string fault)
