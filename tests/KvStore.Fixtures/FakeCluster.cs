@@ -76,6 +76,7 @@ internal sealed class FakeCluster : IAsyncDisposable
         var node = new FakeNode(id, this);
         app.UseRouting();
         app.MapGrpcService(Kv.BindService(node));
+        app.MapGrpcService(Keyspaces.BindService(new FakeKeyspaces(this)));
         app.MapGrpcService(Lease.BindService(Leases));
         app.MapGrpcService(Protocol.V1.Locking.Lock.BindService(new FakeLocks()));
         app.MapGrpcService(Protocol.V1.Cluster.BindService(new FakeClusterService(id, this)));

@@ -154,6 +154,13 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
         return Task.FromResult(response);
     }
 
+    /// <summary>The fake keeps no history, so a scan returns the newest keys at any revision.</summary>
+    public override Task<SnapshotResponse> Snapshot(SnapshotRequest request, ServerCallContext context) =>
+        Task.FromResult(new SnapshotResponse
+        {
+            Ranges = { cluster.State.Ranges.Select(each => new RangeRevision { Range = each.Clone(), Revision = 1 }) },
+        });
+
     private Fate NextFate() => _fates.TryDequeue(out var fate) ? fate : Fate.Normal;
 
     private async Task<OperationResult> UnaryAsync(Operation operation, Route route, WriteId? write,

@@ -140,7 +140,9 @@ internal static class DeleteCommand
         KvWriteOptions write, CancellationToken cancellationToken)
     {
         // One transaction for many prefixes would hold up the writers of all their groups at once.
-        var spansPrefixes = !IsInOneUnit(range) && !client.Prefix.Contains('/', StringComparison.Ordinal);
+        var hasValidBounds = range.End.Length == 0 || range.Start.Span.SequenceCompareTo(range.End.Span) < 0;
+        var spansPrefixes =
+            hasValidBounds && !IsInOneUnit(range) && !client.Prefix.Contains('/', StringComparison.Ordinal);
         if (spansPrefixes && await IsShardedByPrefixAsync(client, keyspace, cancellationToken)) return null;
 
         // The operation needs a non-empty start key, so use the smallest possible key.
@@ -153,8 +155,7 @@ internal static class DeleteCommand
         // Return null if one transaction cannot delete the interval. The server reports an interval with too many keys
         // as an invalid argument, so that error is caught too, unless the interval's bounds are themselves invalid.
         catch (KvException e) when (e is { Reason: KvErrorReason.MemoryFull, OutcomeUnknown: false }
-            || (e is KvInvalidArgumentException
-                && (range.End.Length == 0 || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)))
+            || (e is KvInvalidArgumentException && hasValidBounds))
         {
             return null;
         }

@@ -31,7 +31,12 @@ internal sealed class RecordedCalls : Interceptor
         async Task<TResponse> RecordAsync()
         {
             var response = await call.ResponseAsync;
-            if (response is ClusterMap map && ClusterVersion is { } version) map.ClusterVersion = version;
+            if (response is ClusterMap map && ClusterVersion is { } version)
+            {
+                // Each raise of the version is a change of the map.
+                map.Revision += version;
+                map.ClusterVersion = version;
+            }
             _calls.Enqueue((request, response));
             return response;
         }
