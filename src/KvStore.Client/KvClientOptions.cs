@@ -165,10 +165,7 @@ public sealed class KvClientOptions
     /// </summary>
     public string? SimulatedRegion { get; set; } = Environment.GetEnvironmentVariable(SimulatedRegions.Variable);
 
-    /// <summary>
-    /// The clock for dates, deadlines, retry delays and lease renewals. While it is stopped, as a fake clock is between
-    /// the steps of a test, all but the dates continue in real time, like the cluster.
-    /// </summary>
+    /// <summary>The clock for deadlines and retry delays.</summary>
     public TimeProvider TimeProvider { get; set; } = Ambient.Time;
 
     /// <summary>Replaces the network in a simulation.</summary>
