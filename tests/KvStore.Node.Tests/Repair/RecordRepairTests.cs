@@ -3,7 +3,6 @@ using KvStore.Node.Tests.Cluster;
 using KvStore.Node.Tests.HandOffs;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
-using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.Repair.RottingCluster;
 
 namespace KvStore.Node.Tests.Repair;
