@@ -6,6 +6,15 @@ namespace KvStore.Node;
 /// <summary>Refuses requests that need a higher cluster version.</summary>
 internal static class FeatureChecks
 {
+    /// <summary>Returns the error for a request that precedes the raise to the minimum version, or null.</summary>
+    public static NodeError? CheckMinimum(this ClusterMap? map) => !map.AwaitsRaise() ? null
+        : new NodeError(NodeErrorCode.Unavailable,
+            $"the cluster version is {map.ClusterVersion}, and this node serves requests only after a quorum has "
+            + $"raised it to {ClusterVersions.Minimum}; start the other nodes with this release")
+        {
+            RetryAfter = TimeSpan.FromMilliseconds(100),
+        };
+
     /// <returns>The same map.</returns>
     /// <exception cref="NodeException">The cluster version is too low.</exception>
     public static ClusterMap Require(this ClusterMap map, ClusterFeature feature) =>

@@ -1,4 +1,3 @@
-using KvStore.Node.Membership;
 using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Entries;
@@ -132,7 +131,8 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
             foreach (var copy in IndexTable.CopyAll(marked)) entry.Add(copy);
         }
         if (group != GroupId.Meta) return entry.Finish();
-        entry.Add(MinimumVersionRaise.Command());
+        var raise = new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.Minimum };
+        entry.Add(new GroupCommand { ChangeClusterMap = raise });
         entry.Add(MarkOf(recovery));
         return entry.Finish();
     }

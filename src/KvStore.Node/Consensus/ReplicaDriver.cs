@@ -1,6 +1,5 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Disk;
-using KvStore.Node.Membership;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
@@ -109,7 +108,7 @@ internal sealed class ReplicaDriver
     public void Propose(GroupProposal proposal, MonotonicTime now)
     {
         if (_stopped) proposal.Completed(LogIndex.None, default, Replica.StoppedError());
-        else if (MinimumVersionRaise.RefusalAt(_services.Map()) is { } early
+        else if (_services.Map().CheckMinimum() is { } early
             && proposal.Command.ChangeClusterMap is not { RaiseClusterVersion: > 0 })
             proposal.Completed(LogIndex.None, default, early);
         else if (proposal.Command.CommandCase == GroupCommand.CommandOneofCase.KeepLeasesAlive)

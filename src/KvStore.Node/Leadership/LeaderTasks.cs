@@ -121,7 +121,7 @@ internal sealed class LeaderTasks : ILeaderTasks
     public NodeError? CheckReplaceable(NodeId node, MonotonicTime now) => _services.Map() switch
     {
         null => new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet"),
-        var map => MinimumVersionRaise.RefusalAt(map) ?? _placement.CheckReplaceable(map, node, now),
+        var map => map.CheckMinimum() ?? _placement.CheckReplaceable(map, node, now),
     };
 
     private NodeId NodeOf(ReplicaId member) =>

@@ -20,18 +20,6 @@ internal sealed class MinimumVersionRaise(Func<ClusterMap?> currentMap, GroupCal
     private MonotonicTime _next;
     private string? _lastRefusal;
 
-    public static GroupCommand Command() =>
-        new() { ChangeClusterMap = new() { RaiseClusterVersion = ClusterVersions.Minimum } };
-
-    /// <summary>Returns the error for a request that arrives before the raise, or null after it.</summary>
-    public static NodeError? RefusalAt(ClusterMap? map) => !map.AwaitsRaise() ? null
-        : new NodeError(NodeErrorCode.Unavailable,
-            $"the cluster version is {map.ClusterVersion}, and this node serves requests only after a quorum has "
-            + $"raised it to {ClusterVersions.Minimum}; start the other nodes with this release")
-        {
-            RetryAfter = TimeSpan.FromMilliseconds(100),
-        };
-
     /// <summary>A timer of the background worker, which repeats the request until the node applies the raise.</summary>
     public MonotonicTime? RequestIfDue(MonotonicTime now)
     {
@@ -39,7 +27,8 @@ internal sealed class MinimumVersionRaise(Func<ClusterMap?> currentMap, GroupCal
         if (now < _next) return _next;
 
         _next = now + Interval;
-        calls.Call(GroupId.Meta, Command(), _next, CallRetry.UntilAnswered, (_, _, error) => LogRefusal(error));
+        var raise = new GroupCommand { ChangeClusterMap = new() { RaiseClusterVersion = ClusterVersions.Minimum } };
+        calls.Call(GroupId.Meta, raise, _next, CallRetry.UntilAnswered, (_, _, error) => LogRefusal(error));
         return _next;
     }
 

@@ -1,4 +1,3 @@
-using KvStore.Node.Membership;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 
@@ -47,7 +46,7 @@ internal static class Readiness
     public static string? Reason(NodeId self, NodeView view, Func<GroupDescriptor, bool>? isIgnored = null)
     {
         if (view.Map is not { } map) return "there is no cluster map yet";
-        if (MinimumVersionRaise.RefusalAt(map) is { } early) return early.Message;
+        if (map.CheckMinimum() is { } early) return early.Message;
         foreach (var group in map.Groups)
         {
             var isAwaited = IsVoteAwaited(group, self, map);

@@ -3,7 +3,6 @@ using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Disk;
 using KvStore.Node.Locks;
-using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
 using KvStore.Node.Time;
@@ -274,7 +273,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             {
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             };
-        if (MinimumVersionRaise.RefusalAt(map) is { } early) return early;
+        if (map.CheckMinimum() is { } early) return early;
         if (map.Find(route.Range) is not { } range) return RangeOwnershipErrors.Unknown(map, route);
         if (range.Keyspace.IsIndex)
             return new(NodeErrorCode.InvalidArgument, new Refusal(RefusalCode.WriteToIndex, range.Id).Message);

@@ -14,5 +14,5 @@ internal sealed class MinimumVersionStage(Func<ClusterMap?> map) : PipelineStage
 {
     public override CallHandler<TRequest, TResponse> Wrap<TRequest, TResponse>(ApiMethod method,
         CallHandler<TRequest, TResponse> next) => method.ServesBeforeRaise ? next
-        : call => MinimumVersionRaise.RefusalAt(map()) is { } early ? throw new NodeException(early) : next(call);
+        : call => map().CheckMinimum() is { } early ? throw new NodeException(early) : next(call);
 }
