@@ -71,7 +71,8 @@ public sealed class FirstLinesTests
         Assert.Equal(["1"],
             (await client.GetAsync(new KvBytes[] { "a"u8 }, new() { Consistency = KvConsistency.Stale })).Select(
                 entry => entry?.ValueText));
-        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => client.GetAsync(["a", ""]));
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(
+            () => client.GetAsync(["a", ""], new KvReadOptions { Consistency = KvConsistency.Stale }));
         Assert.Equal("1", await client.GetStringAsync("a"));
         Assert.Null(await client.GetStringAsync("none", Token));
     }

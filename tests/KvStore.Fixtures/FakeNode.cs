@@ -240,7 +240,8 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
         Operation.OperationOneofCase.Put => operation.Put.Key,
         Operation.OperationOneofCase.Delete => operation.Delete.Key,
         Operation.OperationOneofCase.CompareAndSwap => operation.CompareAndSwap.Key,
-        Operation.OperationOneofCase.Transaction => operation.Transaction.Compares[0].Key,
+        Operation.OperationOneofCase.Transaction => operation.Transaction.Compares.Count > 0
+            ? operation.Transaction.Compares[0].Key : operation.Transaction.Success[0].Get.Key,
         _ => operation.Increment.Key,
     };
 

@@ -20,6 +20,10 @@ public sealed class SnapshotTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Fact]
+    public async Task A_read_of_several_keys_refuses_an_empty_key() =>
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => Client.GetAsync(["a", ""]));
+
+    [Fact]
     public async Task Reads_must_stay_within_the_intervals_of_the_snapshot()
     {
         await StoreAsync("1", "a", "h", "o", "u");
