@@ -27,20 +27,9 @@ internal static class ClientConnection
     /// <inheritdoc cref="Of" path="/exception"/>
     public static KvClient OfLocks(IKvClient client) => (client.Locks as KvLocks)?.Client ?? Of(client);
 
-    private static KvKeyspace KeyspaceOf(IKvClient client)
-    {
-        try
-        {
-            // A mock returns null from a method that its test has not set up.
-            return client.Transaction()?.Keyspace ?? throw Unconnected(client);
-        }
-        catch (NotImplementedException e)
-        {
-            throw Unconnected(client, e);
-        }
-    }
-
-    private static NotSupportedException Unconnected(IKvClient client, Exception? inner = null) => new(
-        $"This recipe needs the locks of a cluster, but {client.GetType().Name} does not forward Transaction() to a "
-        + "KvClient. Forward that method, or test with the package KvStore.Testing instead of a fake.", inner);
+    /// <summary>A mock returns null from a method that its test has not set up.</summary>
+    private static KvKeyspace KeyspaceOf(IKvClient client) =>
+        client.Transaction()?.Keyspace ?? throw new NotSupportedException(
+            $"This recipe needs the locks of a cluster, but {client.GetType().Name} does not forward Transaction() to "
+            + "a KvClient. Forward that method, or test with the package KvStore.Testing instead of a fake.");
 }
