@@ -3,7 +3,6 @@ using KvStore.Node.Keyspaces;
 using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
 using KvStore.Raft;
-using KvStore.StateMachine;
 using KvStore.StateMachine.Indexes;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;

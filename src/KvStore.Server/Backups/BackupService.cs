@@ -9,7 +9,6 @@ using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Session;
 using KvStore.StateMachine.History;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;

@@ -9,7 +9,6 @@ using KvStore.Server.Forwarding;
 using KvStore.Server.Requests;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KeyValue = KvStore.Protocol.V1.KeyValue;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;

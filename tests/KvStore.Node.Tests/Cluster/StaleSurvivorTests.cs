@@ -1,7 +1,6 @@
 using KvStore.Node.Consensus;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
-using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Cluster;
 

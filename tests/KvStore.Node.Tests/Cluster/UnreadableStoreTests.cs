@@ -1,7 +1,6 @@
 using KvStore.Node.Membership;
 using KvStore.Node.Peer;
 using KvStore.Raft;
-using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
 using KvStore.Tests;
 

@@ -1,4 +1,3 @@
-using KvStore.Node.Peer;
 using KvStore.Node.Tests.Cluster;
 using KvStore.Node.Tests.HandOffs;
 using KvStore.StateMachine.Placement;
