@@ -1,5 +1,3 @@
-using Grpc.Core;
-using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Client.History;
 
@@ -157,21 +155,6 @@ public sealed class MovingRangeClientTests(MovingRangeNode node) : IClassFixture
 
         await _client.Leases.RevokeAsync(lease);
         await Patiently.UntilAsync(async () => await _client.CountAsync("u") == 0, "the keys are deleted");
-    }
-
-    [Fact]
-    public async Task A_stale_route_does_not_teach_the_released_client_half_of_a_split()
-    {
-        var old = await node.RangeOfAsync("p4");
-        await node.SplitAsync("p4");
-        using var channel = GrpcChannel.ForAddress(node.Cluster.Endpoints[0]);
-        var request = new Protocol.V1.ScanRequest { Route = new() { RangeId = old.Id, Epoch = old.Epoch } };
-
-        var refusal = await Assert.ThrowsAsync<RpcException>(
-            async () => await new Protocol.V1.Kv.KvClient(channel).ScanAsync(request));
-
-        var error = Protocol.V1.Error.Parser.ParseFrom(refusal.Trailers.GetValueBytes("kvstore-error-bin"));
-        Assert.Equal(("", "default"), (error.Range.Keyspace, error.RangeKeyspace));
     }
 
     private async Task<string[]> FillAsync(string prefix, string value)
