@@ -45,8 +45,7 @@ internal static class TransactionCommand
         command.Add(when);
         command.Add(then);
         command.Add(otherwise);
-        // Scripts that follow the manual of 0.9.0 pass this option.
-        command.Add(new Option<bool>("--across-ranges") { Description = "Has no effect", Hidden = true });
+        command.Add(new Option<bool>("--across-ranges") { Description = "Has no effect. Any keys are allowed." });
         var fence = FenceOption.On(command);
         return builder.Runs(command, (parsed, context, token) =>
             RunAsync(

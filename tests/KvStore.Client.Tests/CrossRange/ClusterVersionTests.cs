@@ -39,7 +39,9 @@ public sealed class ClusterVersionTests(SingleNode node) : CrossRangeTest(node)
             return call.IsCompleted;
         }, "the call has ended");
 
-        var refusal = await Assert.ThrowsAsync<KvUnavailableException>(() => call);
+        // If the deadline cuts off the last attempt, the error is a timeout with the reason of the earlier attempts.
+        var refusal = await Assert.ThrowsAnyAsync<KvException>(() => call);
+        Assert.True(refusal is KvUnavailableException or KvTimeoutException);
         Assert.Equal((KvOutcome.NotApplied, KvErrorReason.ClusterVersionTooLow), (refusal.Outcome, refusal.Reason));
         Assert.Contains("kvctl cluster upgrade", refusal.Message, StringComparison.Ordinal);
         Assert.All(_calls.Of<object>(), each => Assert.IsType<GetMapRequest>(each.Request));

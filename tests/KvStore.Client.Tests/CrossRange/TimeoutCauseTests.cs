@@ -74,7 +74,12 @@ public sealed class TimeoutCauseTests(SingleNode node) : CrossRangeTest(node)
             if (context.Method.Name != method) return continuation(request, context);
             if (++_attempts == 4) Clock.Advance(Patiently.Limit);
             if (_attempts > 1) throw new RpcException(new Status(StatusCode.DeadlineExceeded, ""));
-            var full = new Error { Code = ErrorCode.ResourceExhausted, Message = "the disk of node 1 is nearly full" };
+            var full = new Error
+            {
+                Code = ErrorCode.ResourceExhausted,
+                Reason = ErrorReason.DiskFull,
+                Message = "the disk of node 1 is nearly full",
+            };
             throw new RpcException(new Status(StatusCode.ResourceExhausted, ""),
                 new Metadata { { FailureReader.ErrorTrailer, full.ToByteArray() } });
         }
