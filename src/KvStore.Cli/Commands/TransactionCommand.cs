@@ -45,7 +45,7 @@ internal static class TransactionCommand
         command.Add(when);
         command.Add(then);
         command.Add(otherwise);
-        command.Add(new Option<bool>("--across-ranges") { Description = "Has no effect, because any keys are allowed" });
+        command.Add(new Option<bool>("--across-ranges") { Description = "Has no effect: any keys are allowed" });
         var fence = FenceOption.On(command);
         return builder.Runs(command, (parsed, context, token) =>
             RunAsync(
