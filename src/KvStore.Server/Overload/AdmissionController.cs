@@ -188,7 +188,7 @@ internal sealed class AdmissionController : IDisposable
         _history.AddRefusal(now);
         _queue.RememberRefusal(call);
 
-        var retryAfter = _hints.Next(_limit.TimePerUnit * call.Cost.Units, now);
+        var retryAfter = _hints.Next(_limit.LastingTimePerUnit * call.Cost.Units, now);
         call.SetResult(new(Permit: null, Overloaded with { RetryAfter = retryAfter }));
     }
 

@@ -50,6 +50,9 @@ internal sealed class ConcurrencyLimit(Func<TimeSpan> idleDelay)
     /// <summary>The inverse of the throughput at the limit.</summary>
     public TimeSpan TimePerUnit => MeanDuration / Value;
 
+    /// <summary>Like <see cref="TimePerUnit"/>, but a stall that has passed does not count as a low capacity.</summary>
+    public TimeSpan LastingTimePerUnit => (MeanDuration < 4 * Target ? MeanDuration : 4 * Target) / Value;
+
     /// <summary>Whether calls are so slow that a higher limit would not serve many more of them.</summary>
     public bool IsSaturated => MeanDuration * 2 >= Target;
 

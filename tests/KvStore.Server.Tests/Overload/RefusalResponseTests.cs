@@ -31,7 +31,7 @@ public sealed class RefusalResponseTests
             is { Code: NodeErrorCode.ResourceExhausted, OutcomeUnknown: false, RetryAfter.Ticks: > 0 });
         Assert.Equal(EtcdText, etcd.Status.Detail);
         Assert.False((bool)route["outcomeUnknown"]!);
-        Assert.InRange((double)route["retryAfterMs"]!, 3000, 6000);
+        Assert.InRange((double)route["retryAfterMs"]!, 500, 1000);
         Assert.Equal(EtcdText, (string?)gateway["message"]);
     }
 

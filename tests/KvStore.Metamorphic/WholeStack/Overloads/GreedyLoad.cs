@@ -48,7 +48,7 @@ internal sealed class GreedyLoad(StackWorld world, GreedyApi api, VirtualNode no
                     GreedyApi.HttpBatch => PostBatchAsync(),
                     _ => PutManyAsync(clients[caller % SdkClients]),
                 });
-                await world.PassAsync(pause.TotalSeconds);
+                await world.PassAsync(Math.Clamp((until - world.Now).TotalSeconds, 0, pause.TotalSeconds));
             }
         }));
 
