@@ -52,7 +52,7 @@ internal sealed class FairQueue
         if (!_lanes.TryGetValue(id, out var lane))
         {
             _lanes[id] = lane = [];
-            _turns.Enqueue(id, _virtualTime + call.Cost.Units);
+            _turns.Enqueue(id, _virtualTime + call.Charge);
         }
 
         lane.Enqueue(call);
@@ -67,7 +67,7 @@ internal sealed class FairQueue
         {
             var lane = _lanes[id];
             var hasCall = lane.TryDequeue(out var call);
-            if (lane.TryPeek(out var next)) _turns.Enqueue(id, finish + next.Cost.Units);
+            if (lane.TryPeek(out var next)) _turns.Enqueue(id, finish + next.Charge);
             else _lanes.Remove(id);
             if (!hasCall) continue;
 
@@ -112,7 +112,7 @@ internal sealed class FairQueue
     private LaneId LaneOf(WaitingCall call)
     {
         var earlier = _waiting.GetValueOrDefault(call.Connection) + _refused.GetValueOrDefault(call.Connection);
-        return new LaneId(call.Origin, BitOperations.Log2((ulong)(earlier + call.Cost.Units)));
+        return new LaneId(call.Origin, BitOperations.Log2((ulong)(earlier + call.Charge)));
     }
 
     private void Uncount(WaitingCall call)

@@ -12,6 +12,12 @@ internal sealed class WaitingCall()
 {
     public required CallCost Cost { get; init; }
 
+    /// <summary>The units that its client has run in earlier turns without waiting.</summary>
+    public int Debt { get; init; }
+
+    /// <summary>The units that count against the share of its lane.</summary>
+    public int Charge => Cost.Units + Debt;
+
     public required CallOrigin Origin { get; init; }
 
     /// <summary>The id of the client's connection, or an empty string if the transport has none.</summary>
@@ -25,9 +31,10 @@ internal sealed class WaitingCall()
 
     /// <param name="deadline">The deadline of a session's batch, which replaces that of the context.</param>
     public static WaitingCall Of(RequestContext context, CallCost cost, MonotonicTime now,
-        MonotonicTime? deadline = null) => new()
+        MonotonicTime? deadline = null, int debt = 0) => new()
     {
         Cost = cost,
+        Debt = debt,
         Origin = CallOrigins.Of(context),
         Connection = context.Request.ConnectionId ?? "",
         Arrival = now,

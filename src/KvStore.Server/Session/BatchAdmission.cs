@@ -32,6 +32,9 @@ internal sealed class BatchAdmission(AdmissionController controller, RequestCont
     private MonotonicTime _arrival;
     private int _unitsLeftInTurn;
 
+    /// <summary>The units that have continued the last turn, for which the next turn comes later.</summary>
+    private int _debt;
+
     /// <summary>The decision on the next batch, if that batch has had to wait.</summary>
     private Task<AdmissionDecision>? _pending;
 
@@ -61,7 +64,8 @@ internal sealed class BatchAdmission(AdmissionController controller, RequestCont
                 return new(controller.EnterUrgently(cost), Refusal: null);
 
             _unitsLeftInTurn = UnitsPerTurn - cost.Units;
-            _pending = controller.WaitAsync(WaitingCall.Of(session, cost, time.Now, DeadlineOf(header)));
+            _pending = controller.WaitAsync(WaitingCall.Of(session, cost, time.Now, DeadlineOf(header), _debt));
+            _debt = 0;
         }
         if (!_pending.IsCompleted) return null;
 
@@ -75,10 +79,11 @@ internal sealed class BatchAdmission(AdmissionController controller, RequestCont
 
     private Permit? TryContinueTurn(CallCost cost)
     {
-        if (cost.Units > _unitsLeftInTurn) return null;
+        if (cost.Units > _unitsLeftInTurn || controller.TryContinueTurn(cost) is not { } permit) return null;
 
         _unitsLeftInTurn -= cost.Units;
-        return controller.TryContinueTurn(cost);
+        _debt += cost.Units;
+        return permit;
     }
 
     /// <summary>Whether the batch commits a transaction whose reservation or turn blocks other transactions.</summary>

@@ -76,6 +76,21 @@ public sealed class FullNodeTests : IDisposable
         Assert.Equal(batchesPerTurn, admitted);
     }
 
+    [Fact]
+    public void A_session_that_has_used_its_whole_turn_waits_behind_a_later_one()
+    {
+        var batch = new Batch { Operations = { new Operation { Id = 1, Put = new() } } }.ToByteArray();
+        var (busy, modest) = (OpenSession(), OpenSession());
+        Assert.Null(busy.TryDecide(batch, BatchHeader.Read(batch)));
+        _running[0].Release(WorkOutcome.Unmeasured);
+        while (busy.TryDecide(batch, BatchHeader.Read(batch))?.Permit is { } permit) _running.Add(permit);
+        Assert.Null(modest.TryDecide(batch, BatchHeader.Read(batch)));
+
+        foreach (var permit in _running.TakeLast(64)) permit.Release(WorkOutcome.Unmeasured);
+
+        Assert.Equal((true, false), (busy.IsWaiting, modest.IsWaiting));
+    }
+
     private BatchAdmission OpenSession() => new(_node.Controller, FakeRequest.ContextOf(FakeRequest.Route), _node);
 
     private bool RunsAtOnce(TransactionRequest transaction, IncomingRequest request)
