@@ -67,7 +67,9 @@ test("a node whose port is taken starts again", async () => {
   onTestFinished(() => close.mockRestore());
 
   const node = await startNode({ timeoutMs });
-  expect([await (await node.createClient()).count(), close.mock.calls.length]).toEqual([0, 6]);
+  expect(await (await node.createClient()).count()).toBe(0);
+  // Another process can take a port of the second start too.
+  expect([6, 9]).toContain(close.mock.calls.length);
   await node.stop();
 });
 

@@ -1,5 +1,6 @@
 using KvStore.Client;
 using KvStore.Client.Indexes;
+using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 
 namespace KvStore.Jepsen.Ageing;
@@ -46,7 +47,9 @@ internal sealed class Churn(KvClient admin, IReadOnlyList<string> endpoints, int
     private Task FillRemovedFencesAsync() => Parallel.ForAsync(0, RemovedFencesMax,
         new ParallelOptions { MaxDegreeOfParallelism = 64, CancellationToken = stop }, async (number, _) =>
         {
-            await using var held = await admin.Locks.AcquireAsync($"f-{number}", cancellationToken: stop);
+            // The nodes have just started, and may answer too slowly for the default TTL.
+            var options = new KvLockOptions { TimeToLive = TimeSpan.FromMinutes(10) };
+            await using var held = await admin.Locks.AcquireAsync($"f-{number}", options, stop);
             await admin.DeleteAsync("worker/", new KvWriteOptions { Fence = held.Fence }, stop);
         });
 

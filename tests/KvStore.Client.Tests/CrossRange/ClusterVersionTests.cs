@@ -1,3 +1,4 @@
+using Grpc.Net.Client;
 using KvStore.Client.Indexes;
 using KvStore.Client.Internal.Routing;
 using KvStore.Protocol.V1;
@@ -26,6 +27,8 @@ public sealed class ClusterVersionTests(SingleNode node) : CrossRangeTest(node)
     [InlineData("index")]
     public async Task A_call_is_not_sent_to_an_old_cluster_and_its_error_names_the_remedy(string kind)
     {
+        using var channel = GrpcChannel.ForAddress(Node.Endpoint);
+        _calls.FixedMap = await new Protocol.V1.Cluster.ClusterClient(channel).GetMapAsync(new());
         var time = new FakeTimeProvider();
         var options = new KvClientOptions { TimeProvider = time, Transport = KvTransport.Unary };
         await using var client = new KvClient([Node.Endpoint], options,

@@ -16,6 +16,9 @@ internal sealed class RecordedCalls : Interceptor
     /// <summary>The version that cluster maps report, or null for the real one.</summary>
     public uint? ClusterVersion { get; set; }
 
+    /// <summary>The map that is returned without asking the node, so that no request for it can time out.</summary>
+    public ClusterMap? FixedMap { get; set; }
+
     public int Count => _calls.Count;
 
     public IEnumerable<(T Request, object Response)> Of<T>() =>
@@ -25,7 +28,10 @@ internal sealed class RecordedCalls : Interceptor
         ClientInterceptorContext<TRequest, TResponse> context,
         AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
     {
-        var call = continuation(request, context);
+        var call = request is GetMapRequest && FixedMap?.Clone() is TResponse fixedMap
+            ? new AsyncUnaryCall<TResponse>(Task.FromResult(fixedMap), Task.FromResult(new Metadata()),
+                () => Status.DefaultSuccess, () => [], () => { })
+            : continuation(request, context);
         return new(RecordAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
 
         async Task<TResponse> RecordAsync()

@@ -299,7 +299,7 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
             revoking.TrySetResult();
             throw new RpcException(new Status(StatusCode.Unavailable, "The node is unreachable."));
         };
-        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest));
+        await using var client = Connect(pausedAfter: typeof(AcquireLockRequest), Patiently.Limit);
 
         var acquiring = client.Locks.AcquireAsync(_name, Long, abandoned.Token).WaitAsync(Patiently.Limit / 2);
         await revoking.Task.WaitAsync(Patiently.Limit);
@@ -462,8 +462,12 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
 
     private void AssertHeld(TimeSpan safeFor) => Assert.Equal((true, true), (_clock.HasPaused, safeFor.Ticks > 0));
 
-    private KvClient Connect(Type? pausedAfter) => new([Endpoint],
-        new KvClientOptions { Timeout = Patiently.Limit, TimeProvider = _clock, Transport = KvTransport.Unary },
+    /// <summary>The revocation of a lost lease has only a tenth of the timeout.</summary>
+    private KvClient Connect(Type? pausedAfter, TimeSpan? timeout = null) => new([Endpoint],
+        new KvClientOptions
+        {
+            Timeout = timeout ?? 10 * Patiently.Limit, TimeProvider = _clock, Transport = KvTransport.Unary,
+        },
         address => new InterceptedChannel(address, new Pauser(_clock, pausedAfter, OnSending)));
 
     private void OnSending(object request)
@@ -515,7 +519,9 @@ public sealed class PausedHolderTests(SingleNode node) : SharedNode(node)
             AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
         {
             sending(request);
-            var call = continuation(request, context);
+            // A stalled host must not lose a response, because only a response pauses the clock.
+            var patient = context.Options.WithDeadline(DateTime.UtcNow + Patiently.Limit);
+            var call = continuation(request, new(context.Method, context.Host, patient));
             return new(AnswerAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
 
             async Task<TResponse> AnswerAsync()
