@@ -31,7 +31,8 @@ public sealed class RefusalResponseTests
             is { Code: NodeErrorCode.ResourceExhausted, OutcomeUnknown: false, RetryAfter.Ticks: > 0 });
         Assert.Equal(EtcdText, etcd.Status.Detail);
         Assert.False((bool)route["outcomeUnknown"]!);
-        Assert.InRange((double)route["retryAfterMs"]!, 500, 1000);
+        // The refusals of the calls that fill the lane lengthen the hint.
+        Assert.InRange((double)route["retryAfterMs"]!, 500, 6000);
         Assert.Equal(EtcdText, (string?)gateway["message"]);
     }
 
