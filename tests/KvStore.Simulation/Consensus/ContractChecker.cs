@@ -39,7 +39,9 @@ internal sealed class ContractChecker(IReadOnlyDictionary<ReplicaId, SimulatedRe
                     _promisedUntil[from.Id] = until;
                 break;
             case MessageKind.AppendEntriesResponse when !message.Reject:
-                Check.That(from.Disk.Last >= message.Index,
+                // A later leader can truncate the entries before the same sync. The disk then has the state that it
+                // would have had if they had been synced first.
+                Check.That(from.Disk.Last >= message.Index || from.DurableState.Term > message.Term,
                     $"replica {from.Id} acknowledges entry {message.Index}, its durable log ends at {from.Disk.Last}");
                 break;
             case MessageKind.AppendEntries when bytes > 0:

@@ -79,6 +79,9 @@ internal sealed class DowntimeWorkload(SimulationRun run) : IWorkload
     /// <summary>Returns the time of the restart, at which another node's clock may be the wrong one.</summary>
     private async Task<MonotonicTime> InterruptAsync(VirtualRandom random)
     {
+        // Nobody would restart the nodes after the final healing.
+        if (run.IsOver) return Now;
+
         var nodes = run.Cluster.Up.ToList();
         foreach (var node in nodes) run.Machines.CutPower(node);
         await run.Cluster.DelayAsync(random.Between(Slack, OutageMax));
