@@ -62,7 +62,7 @@ internal sealed class Completer(CliConsole console, SharedConnections? connectio
             .Where(each => each.StartsWith(last, StringComparison.Ordinal)).Distinct().Order(StringComparer.Ordinal)];
     }
 
-    private static IEnumerable<Option> OptionsOf(Command command) => command.Options.Where(option => !option.Hidden)
+    private static IEnumerable<Option> OptionsOf(Command command) => command.Options
         .Concat(command.Parents.OfType<Command>().SelectMany(OptionsOf).Where(option => option.Recursive));
 
     /// <summary>Returns the call that lists the existing values of an option or argument, if there is one.</summary>
